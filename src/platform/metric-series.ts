@@ -1,4 +1,3 @@
-import type { Counter as PromCounter, Gauge as PromGauge } from "prom-client";
 import { assert } from "../base/assert.ts";
 import { Aggregate } from "./aggregate.ts";
 import type { Counter, Gauge, Histogram, MetricLabels } from "./ports.ts";
@@ -10,6 +9,17 @@ export interface SampleSink {
   sink: TelemetrySink | undefined;
 }
 
+export type MetricKind = "counter" | "gauge" | "histogram";
+export type Series = CounterSeries | GaugeSeries | HistogramSeries;
+
+/** The series that Prometheus knows under one name. */
+export interface MetricFamily {
+  readonly kind: MetricKind;
+  readonly name: string;
+  readonly help: string;
+  readonly series: Series[];
+}
+
 /** One counter under one set of labels. */
 export class CounterSeries implements Counter {
   readonly name: string;
@@ -18,22 +28,21 @@ export class CounterSeries implements Counter {
   closed = new Aggregate();
   /** Left out by a filter: neither kept nor told. */
   muted = false;
-  readonly #prom: PromCounter.Internal;
+  /** Since the start. */
+  total = 0;
   readonly #outlet: SampleSink;
 
-  constructor(name: string, { labels, prom, outlet }: { readonly labels: MetricLabels; readonly prom: PromCounter; readonly outlet: SampleSink }) {
+  constructor(name: string, { labels, outlet }: { readonly labels: MetricLabels; readonly outlet: SampleSink }) {
     this.name = name;
     this.labels = labels;
     this.#outlet = outlet;
-    this.#prom = prom.labels(labels);
-    this.#prom.inc(0);
   }
 
   add(amount: number): void {
     assert(amount >= 0, "a counter only grows");
     if (this.muted) return;
     this.open.add(amount);
-    this.#prom.inc(amount);
+    this.total += amount;
     this.#outlet.sink?.counter(this, amount);
   }
 
@@ -50,21 +59,17 @@ export class GaugeSeries implements Gauge {
   value = 0;
   /** Left out by a filter: kept, and not told. */
   muted = false;
-  readonly #prom: PromGauge.Internal<string>;
   readonly #outlet: SampleSink;
 
-  constructor(name: string, { labels, prom, outlet }: { readonly labels: MetricLabels; readonly prom: PromGauge; readonly outlet: SampleSink }) {
+  constructor(name: string, { labels, outlet }: { readonly labels: MetricLabels; readonly outlet: SampleSink }) {
     this.name = name;
     this.labels = labels;
     this.#outlet = outlet;
-    this.#prom = prom.labels(labels);
-    this.#prom.set(0);
   }
 
   /** NaN, which would reach dashboards, counts as 0. */
   set(value: number): void {
     this.value = Number.isFinite(value) ? value : 0;
-    this.#prom.set(this.value);
     if (!this.muted) this.#outlet.sink?.gauge(this, this.value);
   }
 
@@ -81,20 +86,20 @@ export class HistogramSeries implements Histogram {
   closed = new Aggregate();
   /** Left out by a filter: neither kept nor told. */
   muted = false;
-  readonly #prom: SummarySeries;
+  readonly summary: SummarySeries;
   readonly #outlet: SampleSink;
 
-  constructor(name: string, { labels, prom, outlet }: { readonly labels: MetricLabels; readonly prom: SummarySeries; readonly outlet: SampleSink }) {
+  constructor(name: string, { labels, summary, outlet }: { readonly labels: MetricLabels; readonly summary: SummarySeries; readonly outlet: SampleSink }) {
     this.name = name;
     this.labels = labels;
     this.#outlet = outlet;
-    this.#prom = prom;
+    this.summary = summary;
   }
 
   observe(value: number): void {
     if (this.muted || !Number.isFinite(value)) return;
     this.open.add(value);
-    this.#prom.observe(value);
+    this.summary.observe(value);
     this.#outlet.sink?.sample(this, value);
   }
 

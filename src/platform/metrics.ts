@@ -1,15 +1,11 @@
-import { Counter as PromCounter, Gauge as PromGauge, Registry } from "prom-client";
 import { assert } from "../base/assert.ts";
 import { goTime } from "./go-time.ts";
 import { METRICS_INTERVAL_MS } from "./limits.ts";
 import { MetricFilter } from "./metric-filter.ts";
-import { CounterSeries, GaugeSeries, HistogramSeries, type SampleSink } from "./metric-series.ts";
+import { CounterSeries, GaugeSeries, HistogramSeries, type MetricFamily, type MetricKind, type SampleSink, type Series } from "./metric-series.ts";
 import type { Clock, Counter, Gauge, Histogram, MetricLabels, Metrics, MetricsReport, MetricsView } from "./ports.ts";
-import { SampledSummary } from "./summary.ts";
+import { SummarySeries } from "./summary.ts";
 import type { TelemetrySink } from "./telemetry/sink.ts";
-
-type Kind = "counter" | "gauge" | "histogram";
-type PromMetric = PromCounter | PromGauge | SampledSummary;
 
 export interface MetricsOptions {
   readonly clock: Clock;
@@ -22,9 +18,8 @@ export interface MetricsOptions {
  * Prometheus' text (`consul_raft_apply`, since the start).
  */
 export class RealMetrics implements Metrics, MetricsView {
-  readonly registry = new Registry();
   readonly #options: MetricsOptions;
-  readonly #prom = new Map<string, PromMetric>();
+  readonly #families = new Map<string, MetricFamily>();
   readonly #series = new Map<string, Series>();
   readonly #beforeReading: (() => void)[] = [];
   readonly #outlet: SampleSink = { sink: undefined };
@@ -39,27 +34,16 @@ export class RealMetrics implements Metrics, MetricsView {
   }
 
   counter(name: string, help: string, labels: MetricLabels = {}): Counter {
-    return this.#declare("counter", name, labels, () => {
-      const prom = this.#promMetric("counter", name, help, labels);
-      assert(prom instanceof PromCounter, `${name} is one kind of metric`);
-      return new CounterSeries(name, { labels, prom, outlet: this.#outlet });
-    });
+    return this.#declare("counter", { name, help, labels }, () => new CounterSeries(name, { labels, outlet: this.#outlet }));
   }
 
   gauge(name: string, help: string, labels: MetricLabels = {}): Gauge {
-    return this.#declare("gauge", name, labels, () => {
-      const prom = this.#promMetric("gauge", name, help, labels);
-      assert(prom instanceof PromGauge, `${name} is one kind of metric`);
-      return new GaugeSeries(name, { labels, prom, outlet: this.#outlet });
-    });
+    return this.#declare("gauge", { name, help, labels }, () => new GaugeSeries(name, { labels, outlet: this.#outlet }));
   }
 
   histogram(name: string, help: string, labels: MetricLabels = {}): Histogram {
-    return this.#declare("histogram", name, labels, () => {
-      const prom = this.#promMetric("histogram", name, help, labels);
-      assert(prom instanceof SampledSummary, `${name} is one kind of metric`);
-      return new HistogramSeries(name, { labels, prom: prom.child(labels), outlet: this.#outlet });
-    });
+    const make = (): HistogramSeries => new HistogramSeries(name, { labels, summary: new SummarySeries(labels, this.#options.clock), outlet: this.#outlet });
+    return this.#declare("histogram", { name, help, labels }, make);
   }
 
   /** Called before either view is read: sets gauges that are cheaper to ask for than to follow. */
@@ -80,23 +64,11 @@ export class RealMetrics implements Metrics, MetricsView {
   /** From now on leaves out what the filter does not pass. */
   filter(filter: MetricFilter): void {
     this.#filter = filter;
-    for (const series of this.#series.values()) {
-      const muted = !this.#passes(series.name, series instanceof GaugeSeries ? "gauge" : "counter");
-      if (muted !== series.muted) this.#show(series.name, !muted);
-      series.muted = muted;
-    }
-  }
-
-  #show(name: string, shown: boolean): void {
-    const promName = this.#promName(name);
-    const metric = this.#prom.get(promName);
-    if (metric === undefined) return;
-    this.registry.removeSingleMetric(promName);
-    if (shown) this.registry.registerMetric(metric);
+    for (const series of this.#series.values()) series.muted = !this.#passes(series.name, series instanceof GaugeSeries ? "gauge" : "counter");
   }
 
   /** A rule may name a gauge as it is shown, with the name of the host. */
-  #passes(name: string, kind: Kind): boolean {
+  #passes(name: string, kind: MetricKind): boolean {
     const { prefix, hostName } = this.#options;
     return this.#filter.passes([`${prefix}.${name}`, ...(hostName === undefined || kind !== "gauge" ? [] : [`${prefix}.${hostName}.${name}`])]);
   }
@@ -134,35 +106,25 @@ export class RealMetrics implements Metrics, MetricsView {
   }
 
   async prometheus(): Promise<{ readonly contentType: string; readonly text: string }> {
+    const { prometheusText } = await import("./prometheus.ts"); // an agent that nobody scrapes never loads the library
     this.refresh();
-    return { contentType: this.registry.contentType, text: await this.registry.metrics() };
+    return prometheusText(this.#families.values());
   }
 
   /** Gives the series that is there under this name and these labels, or makes it. */
-  #declare<T extends Series>(kind: Kind, name: string, labels: MetricLabels, make: () => T): T {
+  #declare<T extends Series>(kind: MetricKind, { name, help, labels }: Declaration, make: () => T): T {
     const key = `${kind} ${name} ${JSON.stringify(labels)}`;
     const known = this.#series.get(key);
     if (known !== undefined) return known as T; // the kind is part of the key
     const series = make();
     series.muted = !this.#passes(name, kind);
+    const promName = this.#promName(name);
+    const family = this.#families.get(promName) ?? { kind, name: promName, help, series: [] };
+    assert(family.kind === kind, `${name} is one kind of metric`);
+    family.series.push(series);
+    this.#families.set(promName, family);
     this.#series.set(key, series);
     return series;
-  }
-
-  #promMetric(kind: Kind, name: string, help: string, labels: MetricLabels): PromMetric {
-    const promName = this.#promName(name);
-    const known = this.#prom.get(promName);
-    if (known !== undefined) return known;
-    const options = { name: promName, help, labelNames: Object.keys(labels), registers: [this.registry] };
-    const makers = {
-      counter: () => new PromCounter(options),
-      gauge: () => new PromGauge(options),
-      histogram: () => new SampledSummary({ name: promName, help, registry: this.registry, clock: this.#options.clock }),
-    } satisfies Record<Kind, () => PromMetric>;
-    const made = makers[kind]();
-    this.#prom.set(promName, made);
-    if (!this.#passes(name, kind)) this.registry.removeSingleMetric(promName);
-    return made;
   }
 
   #intervalNow(): number {
@@ -170,4 +132,8 @@ export class RealMetrics implements Metrics, MetricsView {
   }
 }
 
-type Series = CounterSeries | GaugeSeries | HistogramSeries;
+interface Declaration {
+  readonly name: string;
+  readonly help: string;
+  readonly labels: MetricLabels;
+}

@@ -1,13 +1,18 @@
+const NOTHING = new Float64Array(0);
+
 /** A fair random sample of a stream of numbers, of bounded size. */
 export class Reservoir {
-  readonly #kept: Float64Array;
+  readonly #size: number;
+  /** Allocated with the first value: most series never get one. */
+  #kept = NOTHING;
   #seen = 0;
 
   constructor(size: number) {
-    this.#kept = new Float64Array(size);
+    this.#size = size;
   }
 
   add(value: number): void {
+    if (this.#kept === NOTHING) this.#kept = new Float64Array(this.#size);
     const at = this.#seen < this.#kept.length ? this.#seen : Math.floor(Math.random() * (this.#seen + 1));
     this.#seen++;
     if (at < this.#kept.length) this.#kept[at] = value;

@@ -1,4 +1,4 @@
-import { type MetricObjectWithValues, type MetricValue, type Registry, Summary } from "prom-client";
+import type { MetricValue } from "prom-client";
 import { QUANTILE_SAMPLES, QUANTILE_WINDOW_S } from "./limits.ts";
 import type { Clock, MetricLabels } from "./ports.ts";
 import { quantileOf, Reservoir } from "./reservoir.ts";
@@ -6,32 +6,11 @@ import { quantileOf, Reservoir } from "./reservoir.ts";
 const QUANTILES = [0.5, 0.9, 0.99] as const; // Consul's own
 
 /**
- * Prometheus summaries of one name, one for each set of labels.
+ * A Prometheus summary under one set of labels.
  *
  * In place of prom-client's own digest, which costs 2.4 µs an observation (measured), values go to a bounded random sample
  * of the last half to whole minute: 0.05 µs, and exact as long as there are not more than the sample holds.
  */
-export class SampledSummary extends Summary<string> {
-  readonly #clock: Clock;
-  readonly #children: SummarySeries[] = [];
-
-  constructor(options: { readonly name: string; readonly help: string; readonly registry: Registry; readonly clock: Clock }) {
-    super({ name: options.name, help: options.help, percentiles: [...QUANTILES], registers: [options.registry] });
-    this.#clock = options.clock;
-  }
-
-  child(labels: MetricLabels): SummarySeries {
-    const series = new SummarySeries(labels, this.#clock);
-    this.#children.push(series);
-    return series;
-  }
-
-  override async get(): Promise<MetricObjectWithValues<MetricValue<string>>> {
-    const base = await super.get();
-    return { ...base, values: this.#children.flatMap((series) => series.show(base.name)) };
-  }
-}
-
 export class SummarySeries {
   readonly #labels: MetricLabels;
   readonly #clock: Clock;

@@ -60,7 +60,7 @@ export class PoolEffects implements EngineHooks {
 
   stalled(ms: number): void {
     this.#parts.metrics.stalls.add(1);
-    this.#parts.rateLog.warn("stall", "This process stood still: nobody is accused for it", { ms: Math.round(ms) });
+    this.#parts.rateLog.warn("stall", "Event loop was blocked; not counting it against other members", { ms: Math.round(ms) });
   }
 
   ticked(ms: number): void {

@@ -1,4 +1,4 @@
-import { createLocalJWKSet, errors, importSPKI, type JWTPayload, type JWTVerifyGetKey, jwtVerify } from "jose";
+import type { JWTPayload, JWTVerifyGetKey } from "jose";
 import { durationToMs, parseDuration } from "../base/duration.ts";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import { isJsonObject } from "../base/json.ts";
@@ -19,13 +19,14 @@ const DEFAULT_ALGORITHMS = ["RS256"];
 const DEFAULT_LEEWAY_MS = 60_000;
 const SOURCES = ["JWTValidationPubKeys", "JWKSURL", "OIDCDiscoveryURL"] as const;
 
-/** Tokens that somebody else has signed. */
+/** Tokens that somebody else has signed. The library is loaded with the first of them. */
 export function jwtMethod(clock: Pick<Clock, "wall">): AuthMethod<Claims> {
   return {
     kind: struct({ value: field(({ value }: Claims) => value, mapOf(text)), list: field(({ list }: Claims) => list, mapOf(texts)) }),
     async check(config) {
       const given = SOURCES.filter((name) => textsAt(config, name).length > 0);
       if (given.length !== 1) throw new KvorumError("internal", `error validating auth method: exactly one of ${SOURCES.join(", ")} must be set`);
+      const { importSPKI } = await import("jose");
       const [algorithm = ""] = algorithmsOf(config);
       for (const [at, key] of textsAt(config, "JWTValidationPubKeys").entries()) {
         await importSPKI(key, algorithm).catch((error: unknown) => {
@@ -44,6 +45,7 @@ export function jwtMethod(clock: Pick<Clock, "wall">): AuthMethod<Claims> {
         ...(audience.length === 0 ? {} : { audience }),
         ...(issuer === "" ? {} : { issuer }),
       };
+      const { errors, jwtVerify } = await import("jose");
       let fault: unknown = new Error("no key has signed it");
       for (const key of await keysOf(config)) {
         try {
@@ -68,6 +70,7 @@ function algorithmsOf(config: Config): string[] {
 
 /** Whoever may have signed a token, each as a way to find the key for it. */
 async function keysOf(config: Config): Promise<readonly JWTVerifyGetKey[]> {
+  const { createLocalJWKSet, importSPKI } = await import("jose");
   const keys = textsAt(config, "JWTValidationPubKeys");
   if (keys.length > 0)
     return keys.map(

@@ -1,5 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { createServer, type Server } from "node:https";
+import type { Socket } from "node:net";
+import { passBugs } from "../base/assert.ts";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import { issue, sign } from "../certificates/index.ts";
 import { type Admission, agentAuthorityOf, type ClusterRow } from "../model/index.ts";
@@ -25,6 +27,8 @@ export interface JoinListenerOptions {
 
 const WRITE = { datacenter: "", token: "" } as const;
 const DAY_MS = 86_400_000;
+/** Newcomers show no certificate. Without this Node would read all public authorities, for 40 ms. */
+const NO_AUTHORITIES = { ca: [] };
 
 /** Takes new nodes in, if it can: a manager without this port is one all the same. */
 export async function takeNewNodes(options: JoinListenerOptions, logger: Logger): Promise<AsyncDisposable | undefined> {
@@ -43,24 +47,41 @@ export async function takeNewNodes(options: JoinListenerOptions, logger: Logger)
 async function listen(options: JoinListenerOptions): Promise<AsyncDisposable> {
   const { agent, signal } = options;
   const cluster = await clusterOf(agent, signal);
-  const server = createServer(await credentials(options, cluster), (request, response) => {
+  const server = createServer(NO_AUTHORITIES, (request, response) => {
     answer(options, request)
       .catch((error: unknown) => ({ code: error instanceof KvorumError ? error.code : "internal", message: messageOf(error) }))
       .then((body) => response.writeHead("nodeId" in body ? 200 : 403, { "Content-Type": "application/json" }).end(JSON.stringify(body)))
       .catch(() => response.destroy());
   });
   server.requestTimeout = REQUEST_MS;
+  beforeHandshake(server, certifier(options, cluster, server));
   await listening(server, options.listen);
-  const renewal = renewing(options, cluster, (fresh) => server.setSecureContext(fresh));
   return {
-    [Symbol.asyncDispose]: () => {
-      renewal[Symbol.dispose]();
-      return new Promise((resolve) => {
+    [Symbol.asyncDispose]: () =>
+      new Promise((resolve) => {
         server.close(() => resolve());
         server.closeAllConnections();
-      });
-    },
+      }),
   };
+}
+
+/** Each connection waits for `prepare`, and is closed when that fails. */
+function beforeHandshake(server: Server, prepare: () => Promise<void>): void {
+  const accept = server.listeners("connection");
+  server.removeAllListeners("connection");
+  server.on("connection", (socket: Socket) => {
+    socket.on("error", () => socket.destroy());
+    prepare().then(
+      () => {
+        if (socket.destroyed || !server.listening) socket.destroy();
+        else for (const listener of accept) listener.call(server, socket);
+      },
+      (error: unknown) => {
+        passBugs(error);
+        socket.destroy();
+      },
+    );
+  });
 }
 
 /** A new manager copies the store first, and with it the cluster's row. Rejects with `unavailable` when the signal is given before. */
@@ -87,30 +108,28 @@ interface Credentials {
   readonly cert: string;
 }
 
-/** Gives new credentials long before the old ones end, and as soon as the cluster has another authority. */
-function renewing(options: JoinListenerOptions, { authority }: ClusterRow, give: (fresh: Credentials) => void): Disposable {
+/**
+ * Gives a function that makes sure the server has a certificate of the cluster's present authority, with half of its life ahead. A manager that nobody joins
+ * through never issues one.
+ */
+function certifier(options: JoinListenerOptions, first: ClusterRow, server: Server): () => Promise<void> {
   const { agent, platform } = options;
-  let { certificate } = authority;
-  let timer: Disposable;
-  const renew = (): void => {
-    const { cluster } = agent.state.swarm.view();
-    timer = platform.clock.after((CERTIFICATE_DAYS / 2) * DAY_MS, renew);
-    if (cluster === undefined) return;
-    ({ certificate } = cluster.authority);
-    // the old ones are good for as long again
-    credentials(options, cluster).then(give, () => undefined);
-  };
-  timer = platform.clock.after((CERTIFICATE_DAYS / 2) * DAY_MS, renew);
-  const following = followTables(agent.state, ["clusters"], ({ cluster }) => {
-    if (cluster === undefined || cluster.authority.certificate === certificate) return;
-    timer[Symbol.dispose]();
-    renew();
-  });
-  return {
-    [Symbol.dispose]: () => {
-      timer[Symbol.dispose]();
-      following[Symbol.dispose]();
-    },
+  let issued: { readonly authority: string; readonly renewAt: number; readonly credentials: Promise<Credentials> } | undefined;
+  let inUse: Credentials | undefined;
+  return async () => {
+    const cluster = agent.state.swarm.view().cluster ?? first;
+    const now = platform.clock.wall();
+    if (issued?.authority !== cluster.authority.certificate || now >= issued.renewAt)
+      issued = { authority: cluster.authority.certificate, renewAt: now + (CERTIFICATE_DAYS / 2) * DAY_MS, credentials: credentials(options, cluster) };
+    try {
+      const present = await issued.credentials;
+      if (present !== inUse) server.setSecureContext({ ...present, ...NO_AUTHORITIES });
+      inUse = present;
+    } catch (error) {
+      issued = undefined;
+      platform.log.logger.named("swarm").warn("Cannot issue the certificate for nodes that join", { error: messageOf(error) });
+      throw error;
+    }
   };
 }
 

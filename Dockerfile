@@ -9,7 +9,7 @@ FROM node:20-slim AS build
 WORKDIR /kvorum
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts
-COPY scripts/*.mjs scripts/load.js ./scripts/
+COPY scripts/*.mjs scripts/load.cjs ./scripts/
 COPY bin ./bin
 COPY src ./src
 RUN npm run build && node scripts/image-packages.mjs /image

@@ -1,5 +1,5 @@
 // Builds dist/: all of src/ and its packages as a few files, since a Node that looks up five hundred modules one by one spends most of an agent's start
-// on it. main.js is the command line, index.js what other programs import; commands stay files of their own and are read when they are asked for. Beside each
+// on it. main.cjs is the command line, index.js what other programs import; commands stay files of their own and are read when they are asked for. Beside each
 // part is what V8 makes of it (`compile.mjs`), so that this Node need not compile it again.
 // The dependencies in package.json, which have native parts, are left as packages; everything else is built in. Types are checked by `npm run types`.
 //
@@ -21,7 +21,7 @@ const ENTRIES = { main: "src/cli/main.ts", index: "src/index.ts" };
 /** Names of the files of the last build, a line each; younger than every source as long as nothing changed: `ensure-installed.mjs` looks at it. */
 const STAMP = ".built";
 /** Runs the parts. */
-const LOADER = "load.js";
+const LOADER = "load.cjs";
 /** Licences of what is built in. */
 const NOTICES = "licenses.txt";
 /** Made by `types.mjs`, `man-page.ts` and `ui.mjs`. */
@@ -62,11 +62,14 @@ for (const { path, text } of outputFiles) {
   if (name.endsWith(".map")) put(name, text);
   else put(partName(`./${name}`), scriptOf(text, packages));
 }
+const parts = made.filter((name) => name.endsWith(".cjs"));
 put(LOADER, readFileSync(join(root, "scripts", LOADER)));
-made.push(...compile(made.filter((name) => name.endsWith(".cjs"))));
+made.push(...compile(parts));
 for (const [name, source] of Object.entries(ENTRIES)) {
   const [path, { exports }] = Object.entries(metafile.outputs).find(([, { entryPoint }]) => entryPoint === source);
-  put(`${name}.js`, entryOf(partName(`./${basename(path)}`), exports));
+  const part = partName(`./${basename(path)}`);
+  if (name === "main") put("main.cjs", `module.exports = require("./${LOADER}").load("${part}");\n`);
+  put(`${name}.js`, entryOf(part, exports));
 }
 putFile(join(dist, NOTICES), noticesOf(root, [...Object.keys(metafile.inputs), ...(await buildUi(root))]));
 putFile(join(dist, IGNORE), ["*.map", ".*", ...before.filter((name) => !made.includes(name))].join("\n"));
@@ -76,8 +79,7 @@ for (const name of readdirSync(dist)) if (!kept.has(name) && !name.startsWith(".
 
 /** Gives the names of the files that it made. */
 function compile(parts) {
-  const options = /(?<="\$node" )--.*(?= -- )/.exec(readFileSync(join(root, "bin", "kvorum"), "utf8"))[0];
   const steady = ["--hash-seed=1", "--min-semi-space-size=64", "--max-semi-space-size=64"];
-  execFileSync(process.execPath, [...steady, join(root, "scripts", "compile.mjs"), options, ...parts.toSorted()]);
+  execFileSync(process.execPath, [...steady, join(root, "scripts", "compile.mjs"), ...parts.toSorted()]);
   return parts.map((name) => `${name}.v8`);
 }

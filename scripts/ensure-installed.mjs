@@ -95,7 +95,7 @@ function buildIsFresh() {
     "package.json",
     "package-lock.json",
     "bin/kvorum",
-    ...["build.mjs", "scripts.mjs", "compile.mjs", "load.js"].map((name) => `scripts/${name}`),
+    ...["build.mjs", "scripts.mjs", "compile.mjs", "load.cjs"].map((name) => `scripts/${name}`),
   ].map((name) => join(root, name));
   return [...inputs, ...sourcesBelow(join(root, "src"))].every((path) => statSync(path).mtimeMs <= built);
 }

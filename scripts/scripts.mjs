@@ -1,5 +1,5 @@
 // Makes scripts of the modules that esbuild has split the program into: functions that take a way to load the others, and return what the module exports.
-// `load.js` runs them. Whoever imports a name holds the value that it had then, so nothing may change what it exports.
+// `load.cjs` runs them. Whoever imports a name holds the value that it had then, so nothing may change what it exports.
 import { isBuiltin } from "node:module";
 
 /** Stands on the first line of a module, where what it imports goes; all other lines stay where the source map has them. */
@@ -33,5 +33,5 @@ export function partName(from) {
 
 /** A module that exports what a part does. */
 export function entryOf(part, exports) {
-  return `import { load } from "./load.js";\n\nexport const { ${exports.join(", ")} } = load("${part}");\n`;
+  return `import { load } from "./load.cjs";\n\nexport const { ${exports.join(", ")} } = load("${part}");\n`;
 }

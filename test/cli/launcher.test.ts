@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { chmodSync, cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { totalmem } from "node:os";
 import { dirname, join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { ROOT } from "../house/files.ts";
@@ -38,7 +39,7 @@ describe("bin/kvorum", () => {
     const tools = join(prefix, "tools");
     mkdirSync(tools);
     symlinkSync("/usr/bin/readlink", join(tools, "readlink"));
-    for (const command of [program, link]) assert.match(start(command, { PATH: tools }).out, /\/bin\/node .*--max-semi-space-size=4 .*\/kvorum kv get a b\n$/);
+    for (const command of [program, link]) assert.match(start(command, { PATH: tools }).out, /\/bin\/node -- .*\/kvorum kv get a b\n$/);
   });
 
   it("prefers the Node of PATH to others that lie about, one that came with it to that, and the one of KVORUM_NODE to all", () => {
@@ -52,6 +53,16 @@ describe("bin/kvorum", () => {
     assert(start(program, { PATH }).out.startsWith(own));
     putNode(named);
     assert(start(program, { PATH, KVORUM_NODE: named }).out.startsWith(named));
+  });
+
+  it("lets an agent's heap have three quarters of the memory, unless NODE_OPTIONS sets a limit", () => {
+    const KVORUM_NODE = join(prefix, "named");
+    putNode(KVORUM_NODE);
+    const limitWith = (env: object): number =>
+      Number(/--max-old-space-size=(\d+)/.exec(spawnSync(program, ["agent"], { env: { KVORUM_NODE, ...env }, encoding: "utf8" }).stdout)?.[1] ?? 0);
+    const megabytes = Math.floor(Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY) / 2 ** 20);
+    assert.equal(limitWith({}), process.platform === "linux" && megabytes > 3072 ? Math.floor(megabytes * 0.75) : 0);
+    assert.equal(limitWith({ NODE_OPTIONS: "--max-old-space-size=500" }), 0);
   });
 
   it("says so when KVORUM_NODE names none", () => {

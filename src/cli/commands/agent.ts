@@ -1,4 +1,5 @@
 import { readFile, rm, writeFile } from "node:fs/promises";
+import { setFlagsFromString } from "node:v8";
 import { unreachable } from "../../base/assert.ts";
 import { messageOf } from "../../base/errors.ts";
 import { FileError, fileError } from "../../base/file-error.ts";
@@ -105,6 +106,8 @@ async function serve({ config, read, terminal }: Serving): Promise<number> {
   log.release();
   terminal.print("==> Kvorum agent running!");
   manager.ready();
+  // On a busy machine a collection would wait for its helper threads. Not before now: with this option V8 refuses the code that the build has compiled.
+  setFlagsFromString("--no-parallel-scavenge");
   if (config.devMode && terminal.env["npm_lifecycle_event"] === "start") terminal.print(suggestions(running.agent.httpAddresses[0] ?? "127.0.0.1:8500"));
   const reason = await running.stopped;
   platform.signals.onSignal(() => undefined); // what is left to do is done in no time, and must not be cut short

@@ -1,23 +1,23 @@
 // Copied to dist/: reads the parts of the program, which `scripts.mjs` has made of esbuild's modules. Node compiles a module from its text at every start. A
 // script may bring what V8 made of it before, and that is half of an agent's start. The build keeps it beside each part.
-import { readFileSync } from "node:fs";
-import { createRequire } from "node:module";
-import { join } from "node:path";
-import { Script } from "node:vm";
+// This file is no module either: the command line starts without Node's loader of modules.
+const { readFileSync } = require("node:fs");
+const { join } = require("node:path");
+const { pathToFileURL } = require("node:url");
+const { Script } = require("node:vm");
 
-const folder = import.meta.dirname;
-const require = createRequire(import.meta.url);
+const url = pathToFileURL(__filename).href;
 /** @type {Map<string, { readonly script: Script, readonly exports: object }>} */
-export const loaded = new Map();
+const loaded = new Map();
 
 /** What a part exports. The first time it is run, after the parts that it needs. */
-export function load(name) {
+function load(name) {
   const known = loaded.get(name);
   if (known !== undefined) return known.exports;
-  const filename = join(folder, name);
+  const filename = join(__dirname, name);
   const cachedData = compiled(`${filename}.v8`);
   const script = new Script(readFileSync(filename, "latin1"), { filename, cachedData });
-  const exports = script.runInThisContext()(load, later, require, import.meta.url);
+  const exports = script.runInThisContext()(load, later, require, url);
   loaded.set(name, { script, exports });
   return exports;
 }
@@ -37,3 +37,5 @@ function compiled(path) {
     return undefined;
   }
 }
+
+module.exports = { load, loaded };

@@ -212,6 +212,7 @@ export class Engine {
       everyEntries: snapshotEntries ?? SNAPSHOT_ENTRIES,
       appliedIndex: () => this.applier.appliedIndex,
       snapshotIndex: () => this.core.snapshotIndex,
+      snapshotBytes: () => this.core.snapshotBytes,
       metaAt: (index) => this.core.snapshotMetaAt(index),
       stable: (index) => this.stable(index),
       saved: (meta, sizeBytes) => this.step({ kind: "snapshot-saved", meta, sizeBytes }),

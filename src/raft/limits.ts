@@ -32,6 +32,13 @@ export const APPLY_LOOK = 32;
 export const SNAPSHOT_ENTRIES = 8192;
 /** Or after so many bytes of entries. */
 export const SNAPSHOT_BYTES = 64 * 1024 * 1024;
+/**
+ * But only when the log has grown by this share of the last snapshot's size (thesis §5.1.2), so that a write costs the same however large the state is. A start
+ * replays that much log in about the time that it needs for the snapshot.
+ */
+export const SNAPSHOT_LOG_SHARE = 0.5;
+/** What an entry takes in memory beside its command. It counts for that share. */
+export const ENTRY_OVERHEAD_BYTES = 256;
 /** Entries kept behind a snapshot, but not more bytes. Consul's `raft_trailing_logs`. */
 export const TAIL_ENTRIES = 10_240;
 export const TAIL_BYTES = 32 * 1024 * 1024;

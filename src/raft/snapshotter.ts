@@ -3,7 +3,7 @@ import { KvorumError, messageOf } from "../base/errors.ts";
 import type { Index } from "../base/ids.ts";
 import type { Clock, Logger, MonotonicMs } from "../platform/index.ts";
 import type { SnapshotMeta } from "./core/index.ts";
-import { APPLY_SLICE_MS, SNAPSHOT_BYTES, SNAPSHOT_RETRY_MS } from "./limits.ts";
+import { APPLY_SLICE_MS, ENTRY_OVERHEAD_BYTES, SNAPSHOT_BYTES, SNAPSHOT_LOG_SHARE, SNAPSHOT_RETRY_MS } from "./limits.ts";
 import type { RaftMeters } from "./meters.ts";
 import type { SnapshotSink, SnapshotStore, StateMachine, StateSnapshot } from "./ports.ts";
 import { nextTurn } from "./turn.ts";
@@ -17,6 +17,8 @@ export interface SnapshotterOptions {
   readonly everyEntries: number;
   readonly appliedIndex: () => Index;
   readonly snapshotIndex: () => Index;
+  /** Size of the newest snapshot; 0 without one. */
+  readonly snapshotBytes: () => number;
   /** `undefined` when there is nothing to stand for. */
   readonly metaAt: (index: Index) => SnapshotMeta | undefined;
   /** Resolves when the log up to `index` is on this server's disk: a snapshot never runs ahead of its log. */
@@ -39,9 +41,11 @@ export class Snapshotter {
 
   /** Entries were applied: takes a snapshot when enough have gathered. */
   applied(bytes: number): void {
-    const { clock, appliedIndex, snapshotIndex, everyEntries } = this.#options;
+    const { clock, appliedIndex, snapshotIndex, snapshotBytes, everyEntries } = this.#options;
     this.#bytes += bytes;
-    const due = appliedIndex() - snapshotIndex() >= everyEntries || this.#bytes >= SNAPSHOT_BYTES;
+    const entries = appliedIndex() - snapshotIndex();
+    if (this.#bytes + entries * ENTRY_OVERHEAD_BYTES < snapshotBytes() * SNAPSHOT_LOG_SHARE) return;
+    const due = entries >= everyEntries || this.#bytes >= SNAPSHOT_BYTES;
     if (!due || this.#running !== undefined || clock.now() < this.#notBefore) return;
     this.take().catch(() => {}); // `#run` has logged it; the next attempt comes by itself
   }

@@ -31,6 +31,19 @@ describe("startRaft, snapshots", () => {
     assert.equal(world.node("a").status().snapshotIndex, disk.snapshots.at(-1)?.meta.index);
   });
 
+  it("takes the next one of a large state when the log has grown by half its size (thesis §5.1.2)", async () => {
+    const world = await alone({ snapshotEntries: 20, tailEntries: 5 });
+    await world.finish(world.propose("a", "x".repeat(100_000)));
+    const { index } = await world.finish(world.node("a").snapshotNow());
+
+    for (let n = 0; n < 100; n++) await world.finish(world.propose("a", `${n}`));
+    await world.clock.run(20);
+    assert.equal(world.node("a").status().snapshotIndex, index);
+
+    await world.finish(world.propose("a", "x".repeat(30_000)));
+    await world.until(() => world.node("a").status().snapshotIndex > index);
+  });
+
   it("takes one when asked, once for all who ask, and none when nothing has changed", async () => {
     const world = await alone();
     await world.finish(world.propose("a", "x"));

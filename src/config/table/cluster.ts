@@ -28,7 +28,10 @@ export const RAFT = {
     "Scales all election times, 1 to 10. At 1 fail-over takes about a second; for machines that are not overloaded.",
     { default: 5, inDev: 1 },
   ),
-  snapshotThreshold: int("raft_snapshot_threshold", "Log entries after which a snapshot is taken.", { zero: 16_384, shown: "RaftSnapshotThreshold" }),
+  snapshotThreshold: int("raft_snapshot_threshold", "Log entries after which a snapshot is taken, once they have half the size of the last one.", {
+    zero: 16_384,
+    shown: "RaftSnapshotThreshold",
+  }),
   snapshotIntervalMs: duration("raft_snapshot_interval", "", { zero: "30s", shown: "RaftSnapshotInterval", effect: "none" }),
   trailingLogs: int("raft_trailing_logs", "Log entries kept behind a snapshot for slow followers.", { zero: 10_240, shown: "RaftTrailingLogs" }),
 };

@@ -77,6 +77,9 @@ export class RaftCore {
   get configurationIndex(): Index {
     return this.#state.configs.currentIndex;
   }
+  get snapshotBytes(): number {
+    return this.#state.snapshot?.sizeBytes ?? 0;
+  }
   get snapshotIndex(): Index {
     return this.#state.snapshot?.meta.index ?? asIndex(0);
   }

@@ -1,4 +1,4 @@
-import { write } from "node:fs";
+import { writeSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { crc32 } from "node:zlib";
 
@@ -9,17 +9,12 @@ const MAGIC = 0x4b56_4d31; // "KVM1"
  * Remembers, beside the log, up to which batch the log was synced: a number that is written after the sync and is itself
  * not synced. So it is never ahead of the log: when it says more than the log holds, acknowledged batches were lost.
  *
- * It outlives the death of the process whole, but for the last fraction of a millisecond; a power failure may leave an
- * older number, which then proves less. One write is under way at a time; what comes meanwhile is joined.
+ * It outlives the death of the process; a power failure may leave an older number, which then proves less.
  */
 export class SyncedMark {
   readonly #file: FileHandle;
   readonly #bytes = Buffer.alloc(MARK_BYTES);
-  #wanted = 0;
-  #written = 0;
-  #isWriting = false;
   #failed = false;
-  #onIdle: (() => void) | undefined;
 
   private constructor(file: FileHandle) {
     this.#file = file;
@@ -36,37 +31,24 @@ export class SyncedMark {
     return { mark: new SyncedMark(file), sequence: whole ? buffer.readUIntBE(4, 6) : undefined };
   }
 
-  /** The batch with this number has been synced. Does not wait. */
+  /**
+   * The batch with this number has been synced. The mark is written on this thread: it only goes to the page cache, of a disk that has just answered, and that takes
+   * less than waking another thread would.
+   */
   advance(sequence: number): void {
-    this.#wanted = sequence;
-    if (!this.#isWriting) this.#write();
+    this.#bytes.writeUInt32BE(MAGIC, 0);
+    this.#bytes.writeUIntBE(sequence, 4, 6);
+    this.#bytes.writeUInt32BE(crc32(this.#bytes.subarray(0, 12)), 12);
+    try {
+      writeSync(this.#file.fd, this.#bytes, 0, MARK_BYTES, 0);
+    } catch {
+      this.#failed = true; // an old mark proves less, and nothing wrong; the log itself will meet the same disk
+    }
   }
 
-  /** Writes and syncs what is outstanding, then lets go of the file. */
+  /** Syncs the mark and closes its file. */
   async close(): Promise<void> {
-    if (this.#isWriting) {
-      await new Promise<void>((resolve) => {
-        this.#onIdle = resolve;
-      });
-    }
     if (!this.#failed) await this.#file.sync().catch(() => {}); // a mark that was not synced proves less, and nothing wrong
     await this.#file.close();
-  }
-
-  /** By callback: a promise a batch costs three times as much. */
-  #write(): void {
-    this.#isWriting = true;
-    this.#written = this.#wanted;
-    this.#bytes.writeUInt32BE(MAGIC, 0);
-    this.#bytes.writeUIntBE(this.#written, 4, 6);
-    this.#bytes.writeUInt32BE(crc32(this.#bytes.subarray(0, 12)), 12);
-    write(this.#file.fd, this.#bytes, 0, MARK_BYTES, 0, (error) => {
-      this.#isWriting = false;
-      if (error !== null)
-        this.#failed = true; // an old mark proves less, and nothing wrong; the log itself will meet the same disk
-      else if (this.#written !== this.#wanted) return this.#write();
-      this.#onIdle?.();
-      return undefined;
-    });
   }
 }

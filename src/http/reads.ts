@@ -7,7 +7,7 @@ import { type Answer, metaHeaders } from "./answer.ts";
 import { cacheWish } from "./cache-control.ts";
 import type { Call } from "./call.ts";
 import { badRequest, errorAnswer } from "./errors.ts";
-import { parseUint } from "./numbers.ts";
+import { parseInteger, parseUint } from "./numbers.ts";
 import { asked, type Parameter, type RouteContext } from "./route.ts";
 
 /** Parameters of every read. Consul api-docs, blocking queries and consistency modes. */
@@ -159,4 +159,12 @@ export function durationMs(text: string, complaint: string): number {
     if (error instanceof DurationError) throw new BadRequestError(complaint, { cause: error });
     throw error;
   }
+}
+
+/** The most rows of a page; 0: any number. */
+export function limitOf(call: Call): number {
+  const text = call.query.get("limit");
+  const limit = text === "" ? 0 : parseInteger(text);
+  if (typeof limit === "string" || limit < 0) throw new BadRequestError(`Invalid "limit": a whole number from 0, not "${text}"`);
+  return limit;
 }

@@ -33,6 +33,8 @@ export class WatchStream implements Live {
   listen(write: (text: string) => boolean, end: () => void): Disposable {
     const { clock } = this.#context.platform;
     let waiting = "";
+    /** Reads that have been answered. They ask again when their events are out. */
+    let told: Followed[] = [];
     let closed = false;
     let beat = clock.after(JOURNAL_BEAT_MS, send);
     function send(): void {
@@ -40,10 +42,16 @@ export class WatchStream implements Live {
       beat[Symbol.dispose]();
       const text = waiting === "" ? ":\n\n" : waiting; // a comment shows that the connection lives
       waiting = "";
-      if (write(text)) beat = clock.after(JOURNAL_BEAT_MS, send);
-      else end(); // too slow: it comes back with what it knows
+      if (!write(text)) return end(); // too slow: it comes back with what it knows
+      beat = clock.after(JOURNAL_BEAT_MS, send);
+      const again = told;
+      told = [];
+      clock.soon(() => {
+        if (!closed) for (const one of again) one.ask();
+      });
     }
-    const tell = (event: string, facts: string): void => {
+    const tell: Tell = (from, event, facts) => {
+      if (event === "change") told.push(from);
       if (waiting === "") clock.soon(send);
       const id = followed.length > RESUMED_WATCHES ? "" : `id: ${followed.map(({ index }) => index).join(".")}\n`;
       waiting += `${id}event: ${event}\ndata: ${facts}\n\n`;
@@ -61,13 +69,15 @@ export class WatchStream implements Live {
   }
 }
 
+type Tell = (from: Followed, event: "change" | "refused", facts: string) => void;
+
 interface FollowedOptions {
   readonly watched: Watched;
   /** The request that began the stream: its token and address are those of all its reads. */
   readonly call: Call;
   readonly context: RouteContext;
   readonly gate: Gate;
-  readonly tell: (event: string, facts: string) => void;
+  readonly tell: Tell;
 }
 
 /** Asks one read again and again; to its route it is a client of its own. */
@@ -79,6 +89,7 @@ class Followed implements CallSource {
   readonly stream: AsyncIterable<Uint8Array>;
   index: number;
   readonly #options: FollowedOptions;
+  readonly #quotedName: string;
   #cancel: (() => void) | undefined;
   #pause: Disposable | undefined;
   #stopped = false;
@@ -86,6 +97,7 @@ class Followed implements CallSource {
   constructor(options: FollowedOptions) {
     const { call, watched } = options;
     this.#options = options;
+    this.#quotedName = quoteJson(watched.name);
     this.url = watched.name;
     this.remoteAddress = call.source.remoteAddress;
     this.remotePort = call.source.remotePort;
@@ -123,7 +135,7 @@ class Followed implements CallSource {
   readonly #answered = (answer: Answer): void => {
     this.#cancel = undefined;
     if (this.#stopped) return;
-    const { tell, context, watched } = this.#options;
+    const { tell, context } = this.#options;
     const index = Number(answer.headers[answer.headers.indexOf("X-Consul-Index") + 1]);
     if (answer.status >= 500 || index === this.index) {
       this.#pause = context.platform.clock.after(answer.status >= 500 ? WATCH_FAILED_MS : WATCH_AGAIN_MS, this.ask);
@@ -131,8 +143,7 @@ class Followed implements CallSource {
     }
     const isRefused = Number.isNaN(index); // every answer of a read has one
     if (!isRefused) this.index = index;
-    tell(isRefused ? "refused" : "change", `{"Watch":${quoteJson(watched.name)},"Status":${answer.status},"Index":${this.index},"Body":${bodyOf(answer)}}`);
-    if (!isRefused) this.ask();
+    tell(this, isRefused ? "refused" : "change", `{"Watch":${this.#quotedName},"Status":${answer.status},"Index":${this.index},"Body":${bodyOf(answer)}}`);
   };
 }
 

@@ -31,3 +31,11 @@ export type KvRead =
   | { readonly verb: "check-index"; readonly key: ByteString; readonly index: number }
   | { readonly verb: "check-session"; readonly key: ByteString; readonly session: string }
   | { readonly verb: "check-not-exists"; readonly key: ByteString };
+
+/** A part of a list of keys. */
+export interface KeyRange {
+  /** It begins after this name; empty: with the first. */
+  readonly after: ByteString;
+  /** The most rows that it has; 0: any number. */
+  readonly limit: number;
+}

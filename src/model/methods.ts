@@ -7,7 +7,7 @@ import type { DatacenterCoordinates, NodeCoordinate } from "./coordinate.ts";
 import type { InstanceOrder, InstancePage, NodeWithAll, QueryExecution, QueryFound, QueryResolved, QuerySource } from "./discovery.ts";
 import type { KeyringAnswer } from "./gossip.ts";
 import { HAPPENINGS, type Happening, type JournalPage } from "./journal.ts";
-import type { KvEntry } from "./kv.ts";
+import type { KeyRange, KvEntry } from "./kv.ts";
 import { type AnsweredBy, ask, askLeader, gives, type Method, read, readOptionsShape, write, writeOptionsShape } from "./method.ts";
 import type { AutopilotConfig, EntryTrace, OperatorHealth, PreparedQuery, RaftConfigurationInfo, RaftServerState, ServerStats } from "./operator.ts";
 import type { Removed } from "./removals.ts";
@@ -33,6 +33,7 @@ import type { TxnAnswer } from "./txn.ts";
 const STATUS_MS = 1_500;
 
 const pairs = dictionary(text);
+const keyRange = optional(record<KeyRange>({ after: byteString, limit: count }));
 const ofService = { service: text, connect: flag, tags: list(text), nodeMeta: pairs, near: text };
 const engineRequest = record<EngineRequest>({ method: text, path: text, query: text, version: text, body: plain, node: text, registryAuth: text });
 const nodeReport = record<NodeReport>({
@@ -65,9 +66,9 @@ const logPiece = record<LogPiece>({
 export const METHODS = {
   "KV.Apply": write({ write: kvWriteShape }, gives<boolean>()),
   "KV.Get": read({ key: byteString }, gives<KvEntry | undefined>()),
-  "KV.List": read({ prefix: byteString }, gives<readonly KvEntry[]>()),
+  "KV.List": read({ prefix: byteString, range: keyRange }, gives<readonly KvEntry[]>()),
   /** `separator` empty: whole keys. */
-  "KV.Keys": read({ prefix: byteString, separator: byteString }, gives<readonly ByteString[]>()),
+  "KV.Keys": read({ prefix: byteString, separator: byteString, range: keyRange }, gives<readonly ByteString[]>()),
 
   "Session.Create": write({ session: sessionRequestShape }, gives<string>()),
   "Session.Destroy": write({ id: text }, gives<void>()),

@@ -7,6 +7,7 @@ import type { RaftNode } from "../raft/index.ts";
 import type { Rpc } from "../rpc/index.ts";
 import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
 import type { Access } from "./access/access.ts";
+import type { Requester } from "./access/gate.ts";
 import type { BlockingQueries, WaitBasis } from "./blocking.ts";
 import { Cancel, type OnCancel } from "./cancel.ts";
 import { READS, type ReadMethodName, type ValueOf } from "./endpoints/reads.ts";
@@ -91,24 +92,26 @@ export class Reads {
     const asked: ReadOptions = (request as { readonly options: ReadOptions }).options;
     // A transaction of reads does not wait.
     const options = method === "Txn.Read" ? { ...asked, minIndex: 0 } : asked;
-    const found = (watch?: WatchSet): Indexed<ValueOf<M>> => READS[method](this.#with.state, request, watch);
+    const found = (watch?: WatchSet, requester?: Requester): Indexed<ValueOf<M>> => READS[method](this.#with.state, request, watch, requester);
     return { method, request, options, read: this.#guarded(method, request, options, found), onCancel, forwarded };
   }
 
   /**
    * The selection that is asked for, of what the token may see. Readings are shared between tokens; a page of instances is not, since it is cut out of what its
-   * own reader may see.
+   * own reader may see. All pages come from one reading.
    */
   #guarded<M extends ReadMethodName>(
     method: M,
     request: RequestOf<M>,
     options: ReadOptions,
-    found: (watch?: WatchSet) => Indexed<ValueOf<M>>,
+    found: (watch?: WatchSet, requester?: Requester) => Indexed<ValueOf<M>>,
   ): (watch?: WatchSet) => Indexed<ValueOf<M>> {
     const { access } = this.#with;
     const select = (read: typeof found): typeof found => (knowsSelections(method) ? selected(read, () => selectionOf(method, request, this.#filters)) : read);
-    if (access.settings.enabled && method === "Health.Instances") return select(access.guard(method, request, found));
-    return access.guard(method, request, this.#shared.share({ method, request, options }, select(found)));
+    if (method !== "Health.Instances") return access.guard(method, request, this.#shared.share({ method, request, options }, select(found)));
+    const { nodeMeta } = request as RequestOf<"Health.Instances">;
+    const all = this.#shared.share({ method, request: { nodeMeta }, options: { ...options, filter: "" } }, found);
+    return access.settings.enabled ? select(access.guard(method, request, all)) : this.#shared.share({ method, request, options }, select(all));
   }
 
   /** Whether this server may answer for the leader at once. */

@@ -7,6 +7,7 @@ export type { Outcome } from "./outcome.ts";
 export { inspectSnapshot, type SnapshotSummary, type StateSnapshot } from "./snapshot.ts";
 export { StateStore, type StateStoreOptions } from "./store.ts";
 export type { ServiceQuery } from "./tables/catalog-reader.ts";
+export type { VisibleRange } from "./tables/kv-reader.ts";
 export { uuidFault } from "./tables/session-id.ts";
 export type { SwarmView } from "./tables/swarm-reader.ts";
 export { isRead } from "./txn.ts";

@@ -83,6 +83,29 @@ describe("a cluster with access control", { timeout: 120_000 }, () => {
     await until("the service is in the catalog", async () => (await ask(1, "GET", "/v1/catalog/service/web", web)).text.includes('"web"'));
   });
 
+  it("lists keys in pages of what the token may see, through a client agent", async () => {
+    const visible = ["p/a", "p/b &ü+%", "p/d/1", "p/d/2", "p/e"];
+    for (const key of [...visible, "o", "p/c1", "p/c2", "p/c3", "p/f", "q"]) await ask(1, "PUT", `/v1/kv/${encodeURI(key)}`, MASTER, {});
+    const token = await tokenWith('key_prefix "" { policy = "read" } key_prefix "p/c" { policy = "deny" } key "p/f" { policy = "deny" }', "pages");
+    const pagesOf = async (query: string): Promise<string[][]> => {
+      const pages: string[][] = [];
+      for (let next: string | null = ""; next !== null; ) {
+        const answer: Response = await fetch(`http://${network}.2:8500/v1/kv/p/?${query}&after=${next}&token=${token}`);
+        pages.push(((await answer.json()) as (string | { readonly Key: string })[]).map((row) => (typeof row === "string" ? row : row.Key)));
+        next = answer.headers.get("x-kvorum-next");
+      }
+      return pages;
+    };
+
+    for (const way of ["keys", "recurse"]) {
+      assert.deepEqual(await pagesOf(`${way}&limit=2`), [visible.slice(0, 2), visible.slice(2, 4), ["p/e"]]);
+      assert.deepEqual(await pagesOf(`${way}&limit=5`), [visible]);
+    }
+    assert.deepEqual(await pagesOf("keys&separator=/&limit=1"), [["p/a"], ["p/b &ü+%"], ["p/d/"], ["p/e"]]);
+    assert.equal((await ask(2, "GET", "/v1/kv/p/?keys&after=p/e", token)).status, 404);
+    assert.match((await ask(2, "GET", "/v1/kv/p/?keys&limit=many", token)).text, /Invalid "limit": a whole number/);
+  });
+
   it("lets agents run tasks by their own tokens", async () => {
     const env = { CONSUL_HTTP_ADDR: `${network}.1:8500`, CONSUL_HTTP_TOKEN: MASTER };
     const nodes = async (): Promise<string> => (await kvorum(["node", "ls"], { env })).out;

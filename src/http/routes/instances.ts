@@ -2,8 +2,7 @@ import { BadRequestError } from "../../base/errors.ts";
 import { type InstanceOrder, writeCheckedInstances } from "../../model/index.ts";
 import { jsonAnswer } from "../answer.ts";
 import type { Call } from "../call.ts";
-import { parseInteger } from "../numbers.ts";
-import { ask, effectiveHeaders, nodeMeta, READ_PARAMETERS, readAnswer, readOptions, refuseNamespace } from "../reads.ts";
+import { ask, effectiveHeaders, limitOf, nodeMeta, READ_PARAMETERS, readAnswer, readOptions, refuseNamespace } from "../reads.ts";
 import { asked, NO_BODY, type Route } from "../route.ts";
 import { translatedFrom, translatedInstance } from "../translated.ts";
 import { passing } from "./health.ts";
@@ -56,11 +55,4 @@ function orderOf(call: Call): { readonly order: InstanceOrder; readonly descendi
   const order = descending ? text.slice(1) : text || "service";
   if (order !== "service" && order !== "node" && order !== "status") throw new BadRequestError(`Invalid "sort": service, node or status, not "${text}"`);
   return { order, descending };
-}
-
-function limitOf(call: Call): number {
-  const text = call.query.get("limit");
-  const limit = text === "" ? 0 : parseInteger(text);
-  if (typeof limit === "string" || limit < 0) throw new BadRequestError(`Invalid "limit": a whole number from 0, not "${text}"`);
-  return limit;
 }

@@ -1,9 +1,11 @@
 import { type ByteString, byteStringToBytes } from "../../base/byte-string.ts";
 import { BadRequestError, KvorumError } from "../../base/errors.ts";
 import { after, type Soon } from "../../base/later.ts";
+import type { KeyRange } from "../../model/index.ts";
 import { KvLists, type KvWrite, type ResponseOf, writeKeys, writeOneKvEntry } from "../../model/index.ts";
 import { type Answer, bytesAnswer, emptyAnswer, FALSE, jsonAnswer, metaHeaders, TRUE } from "../answer.ts";
 import type { Call } from "../call.ts";
+import { pageOf, rangeOf } from "../key-pages.ts";
 import { KEPT_LISTS_BYTES, UNANNOUNCED_FACTOR } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
 import { askSoon, READ_PARAMETERS, readOptions, refuseNamespace, WRITE_PARAMETERS, writeOptions } from "../reads.ts";
@@ -24,6 +26,8 @@ export const kvGet: Route = {
     asked("recurse", "presence", "All keys that begin with the key"),
     asked("keys", "presence", "Only names"),
     asked("separator", "text", "With `keys`: names up to the first separator behind the prefix"),
+    asked("limit", "integer", "With `recurse` or `keys`: how many at most. X-Kvorum-Next is there when more follow"),
+    asked("after", "text", "With `recurse` or `keys`: only those that sort after this name, such as the X-Kvorum-Next of the page before"),
     asked("raw", "presence", "The value itself, not JSON"),
     ...READ_PARAMETERS,
   ],
@@ -37,13 +41,17 @@ function kvRead(call: Call, context: RouteContext): Soon<Answer> {
   const { query, rest } = call;
   if (query.has("keys")) {
     refuseNamespace(call);
-    return after(askSoon(call, context, "KV.Keys", { prefix: rest, separator: query.bytes("separator"), options }), keysAnswer);
+    const range = rangeOf(call);
+    return after(askSoon(call, context, "KV.Keys", { prefix: rest, separator: query.bytes("separator"), ...(range && { range }), options }), (found) =>
+      keysAnswer(found, range),
+    );
   }
   const recurse = query.has("recurse");
   if (!recurse) requireKey(rest);
   refuseNamespace(call);
   if (recurse) {
-    return after(askSoon(call, context, "KV.List", { prefix: rest, options }), (found) => listAnswer(rest, found));
+    const range = rangeOf(call);
+    return after(askSoon(call, context, "KV.List", { prefix: rest, ...(range && { range }), options }), (found) => listAnswer(rest, found, range));
   }
   return after(askSoon(call, context, "KV.Get", { key: rest, options }), query.has("raw") ? rawAnswer : entryAnswer);
 }
@@ -57,12 +65,14 @@ function refuseControl(key: ByteString): void {
   throw new BadRequestError(`Invalid key name: control character U+${code} after ${found.index} bytes. disable_http_unprintable_char_filter allows it`);
 }
 
-function keysAnswer({ value, meta }: ResponseOf<"KV.Keys">): Answer {
-  return value.length === 0 ? emptyAnswer(404, metaHeaders(meta)) : jsonAnswer(writeKeys(value), metaHeaders(meta));
+function keysAnswer({ value, meta }: ResponseOf<"KV.Keys">, range: KeyRange | undefined): Answer {
+  const { rows, headers } = pageOf(value, range, (key) => key);
+  return rows.length === 0 ? emptyAnswer(404, metaHeaders(meta)) : jsonAnswer(writeKeys(rows), metaHeaders(meta).concat(headers));
 }
 
-function listAnswer(prefix: ByteString, { value, meta }: ResponseOf<"KV.List">): Answer {
-  return value.length === 0 ? emptyAnswer(404, metaHeaders(meta)) : jsonAnswer(lists.write(prefix, value), metaHeaders(meta));
+function listAnswer(prefix: ByteString, { value, meta }: ResponseOf<"KV.List">, range: KeyRange | undefined): Answer {
+  const { rows, headers } = pageOf(value, range, ({ key }) => key);
+  return rows.length === 0 ? emptyAnswer(404, metaHeaders(meta)) : jsonAnswer(lists.write(prefix, rows), metaHeaders(meta).concat(headers));
 }
 
 function rawAnswer({ value, meta }: ResponseOf<"KV.Get">): Answer {

@@ -19,7 +19,11 @@ export class Access {
   }
 
   /** A read that refuses what the token may not ask and leaves out what it may not see. */
-  guard<M extends MethodName, V>(method: M, request: RequestOf<M>, read: (watch?: WatchSet) => Indexed<V>): (watch?: WatchSet) => Indexed<V> {
+  guard<M extends MethodName, V>(
+    method: M,
+    request: RequestOf<M>,
+    read: (watch?: WatchSet, requester?: Requester) => Indexed<V>,
+  ): (watch?: WatchSet) => Indexed<V> {
     if (!this.settings.enabled) return read;
     const gate: Gate<M> = GATES[method];
     if (isOpen(gate)) return read;
@@ -28,7 +32,7 @@ export class Access {
     return (watch) => {
       requester ??= this.#requester(tokenOf(request));
       enter(gate, requester, request);
-      const found = read(watch);
+      const found = read(watch, requester);
       // `V` is what the method reads: its own reader gave it.
       return gate.show === undefined ? found : { ...found, value: gate.show(requester, found.value as ValueIn<ResponseOf<M>>, request) as V };
     };

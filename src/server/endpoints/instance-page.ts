@@ -1,5 +1,5 @@
 import { BadRequestError } from "../../base/errors.ts";
-import type { CheckedInstance, InstancePage, InstanceQuery } from "../../model/index.ts";
+import type { CheckedInstance, InstancePage, InstanceQuery, RequestOf } from "../../model/index.ts";
 
 /** Stands between the parts of a place in the order; sorts before all that names contain. */
 const SEPARATOR = "\0";
@@ -11,26 +11,45 @@ const SEVERITY: ReadonlyMap<string, string> = new Map([
 ]);
 
 type Rows = (rows: readonly CheckedInstance[]) => readonly CheckedInstance[];
+type PageRequest = RequestOf<"Health.Instances">;
+
+interface Row {
+  readonly instance: CheckedInstance;
+  readonly place: string;
+}
+
+/** The last selection of a list of instances: a client that reads page after page has it sorted once. */
+const lastSorted = new WeakMap<readonly CheckedInstance[], { readonly selection: string; readonly rows: readonly Row[] }>();
 
 /**
  * Filters, sorts and cuts a page out of all instances. A page begins behind the place that the one before ended at, so that what comes and goes in
  * between moves no row to another page. Throws `bad-request` when `after` is none of our making.
  */
-export function pageOf(wish: InstanceQuery, filter: Rows | undefined): (all: InstancePage) => InstancePage {
-  const tags = wish.tags.map(fold);
+export function pageOf(wish: PageRequest, filter: Rows | undefined): (all: InstancePage) => InstancePage {
   const after = wish.after === "" ? undefined : placeOfCursor(wish.after);
+  const sign = wish.descending ? -1 : 1;
   return ({ instances }) => {
-    const wanted = instances.filter((one) => (!wish.onlyPassing || statusOf(one) === "passing") && hasTags(one, tags));
-    const rows = (filter?.(wanted) ?? wanted).map((instance) => ({ instance, place: placeOf(instance, wish) }));
-    const sign = wish.descending ? -1 : 1;
-    rows.sort((a, b) => sign * compare(a.place, b.place));
-    const from = after === undefined ? 0 : rows.findIndex(({ place }) => sign * compare(place, after) > 0);
-    const rest = from === -1 ? [] : rows.slice(from);
-    const page = wish.limit === 0 ? rest : rest.slice(0, wish.limit);
+    const rows = sortedRows(instances, wish, filter);
+    const found = after === undefined ? 0 : rows.findIndex(({ place }) => sign * compare(place, after) > 0);
+    const from = found === -1 ? rows.length : found;
+    const page = rows.slice(from, wish.limit === 0 ? undefined : from + wish.limit);
     const last = page.at(-1);
-    const next = last === undefined || page.length === rest.length ? "" : cursorOf(last.place);
+    const next = last === undefined || last === rows.at(-1) ? "" : cursorOf(last.place);
     return { instances: page.map(({ instance }) => instance), total: rows.length, next };
   };
+}
+
+function sortedRows(instances: readonly CheckedInstance[], wish: PageRequest, filter: Rows | undefined): readonly Row[] {
+  const selection = JSON.stringify([wish.tags, wish.onlyPassing, wish.order, wish.descending, wish.options.filter]);
+  const known = lastSorted.get(instances);
+  if (known?.selection === selection) return known.rows;
+  const tags = wish.tags.map(fold);
+  const wanted = instances.filter((one) => (!wish.onlyPassing || statusOf(one) === "passing") && hasTags(one, tags));
+  const rows = (filter?.(wanted) ?? wanted).map((instance) => ({ instance, place: placeOf(instance, wish) }));
+  const sign = wish.descending ? -1 : 1;
+  rows.sort((a, b) => sign * compare(a.place, b.place));
+  lastSorted.set(instances, { selection, rows });
+  return rows;
 }
 
 /** The worst of its checks; an instance without checks passes. */

@@ -1,3 +1,4 @@
+import type { KeyRange } from "../../model/index.ts";
 import {
   type CatalogNode,
   type CheckedInstance,
@@ -11,7 +12,8 @@ import {
   type TxnOp,
   trustedAuthorities,
 } from "../../model/index.ts";
-import type { Indexed, StateStore, WatchSet } from "../../state/index.ts";
+import type { Indexed, StateStore, VisibleRange, WatchSet } from "../../state/index.ts";
+import type { Requester } from "../access/gate.ts";
 import { sortedByDistance } from "../near.ts";
 import { readAcl, readOwnToken } from "./acl/read.ts";
 import { readGrants } from "./acl/resolve.ts";
@@ -23,13 +25,14 @@ import { settleTxn } from "./registration.ts";
 /** The methods that read the replicated state and tell an index. */
 export type ReadMethodName = MethodsBy<"state">;
 export type ValueOf<M extends ReadMethodName> = ResponseOf<M> extends Read<infer V> ? V : never;
-type Reader<M extends ReadMethodName> = (state: StateStore, request: RequestOf<M>, watch?: WatchSet) => Indexed<ValueOf<M>>;
+/** `requester` is there under access control, for reads that stop at a limit. Every answer passes its gate afterwards. */
+type Reader<M extends ReadMethodName> = (state: StateStore, request: RequestOf<M>, watch?: WatchSet, requester?: Requester) => Indexed<ValueOf<M>>;
 
 /** How each read is answered from the state at hand; who may answer, and when, is `reads.ts`. */
 export const READS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "KV.Get": (state, { key }, watch) => state.kv.get(key, watch),
-  "KV.List": (state, { prefix }, watch) => state.kv.list(prefix, watch),
-  "KV.Keys": (state, { prefix, separator }, watch) => state.kv.keys(prefix, separator, watch),
+  "KV.List": (state, { prefix, range }, watch, requester) => state.kv.list(prefix, watch, range && visibleTo(requester, range)),
+  "KV.Keys": (state, { prefix, separator, range }, watch, requester) => state.kv.keys(prefix, separator, watch, range && visibleTo(requester, range)),
   "Session.Get": (state, { id }, watch) => state.sessions.get(id, watch),
   "Session.List": (state, _request, watch) => state.sessions.list(watch),
   "Session.Node": (state, { node }, watch) => state.sessions.node(node, watch),
@@ -92,4 +95,8 @@ function readTxn(state: StateStore, ops: readonly TxnOp[]): Indexed<TxnAnswer> {
 
 export function isRead(method: MethodName): method is ReadMethodName {
   return Object.hasOwn(READS, method);
+}
+
+function visibleTo(requester: Requester | undefined, range: KeyRange): VisibleRange {
+  return { ...range, isVisible: (name) => requester?.may.allows("key", name, "read") ?? true };
 }

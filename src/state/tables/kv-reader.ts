@@ -1,10 +1,17 @@
 import type { ByteString } from "../../base/byte-string.ts";
 import { prefixEnd } from "../../base/cow-tree.ts";
-import type { KvEntry, KvWrite } from "../../model/index.ts";
+import type { KeyRange, KvEntry, KvWrite } from "../../model/index.ts";
 import { type Indexed, indexed } from "../indexed.ts";
 import type { Reading } from "../reading.ts";
 import type { WatchSet } from "../watch.ts";
 import { isInVain } from "./kv.ts";
+
+/** A range of the names that the reader may see: others do not count towards its limit. */
+export interface VisibleRange extends KeyRange {
+  readonly isVisible: (name: ByteString) => boolean;
+}
+
+const EVERYTHING: VisibleRange = { after: "" as ByteString, limit: 0, isVisible: () => true };
 
 /**
  * Reads of keys. The index of a key is its own, that of a prefix the newest write or deletion below it. What is not there has the index of the
@@ -34,35 +41,45 @@ export class KvReader {
   }
 
   /** In the order of bytes. */
-  list(prefix: ByteString, watch?: WatchSet): Indexed<readonly KvEntry[]> {
-    const entries = this.#from.tables.kv.rows.valuesUnder(prefix);
-    return indexed(this.#prefixIndex(prefix, entries.length > 0, watch), entries);
+  list(prefix: ByteString, watch?: WatchSet, range?: VisibleRange): Indexed<readonly KvEntry[]> {
+    return indexed(this.#prefixIndex(prefix, watch), this.#entries(prefix, range));
   }
 
   /** `separator` empty: whole keys; else up to and including its first place after the prefix, each once. */
-  keys(prefix: ByteString, separator: ByteString, watch?: WatchSet): Indexed<readonly ByteString[]> {
-    const keys = separator === "" ? this.#from.tables.kv.rows.valuesUnder(prefix).map(({ key }) => key) : this.#folders(prefix, separator);
-    return indexed(this.#prefixIndex(prefix, keys.length > 0, watch), keys);
+  keys(prefix: ByteString, separator: ByteString, watch?: WatchSet, range?: VisibleRange): Indexed<readonly ByteString[]> {
+    const keys = separator === "" ? this.#entries(prefix, range).map(({ key }) => key) : this.#folders(prefix, separator, range ?? EVERYTHING);
+    return indexed(this.#prefixIndex(prefix, watch), keys);
+  }
+
+  #entries(prefix: ByteString, range: VisibleRange | undefined): KvEntry[] {
+    const { rows } = this.#from.tables.kv;
+    if (range === undefined) return rows.valuesUnder(prefix);
+    const entries: KvEntry[] = [];
+    rows.scan(startOf(prefix, range), (key, entry) => {
+      if (!key.startsWith(prefix)) return false;
+      return !range.isVisible(entry.key) || entries.push(entry) !== range.limit;
+    });
+    return entries;
   }
 
   /** Goes from folder to folder, not from key to key. */
-  #folders(prefix: ByteString, separator: ByteString): ByteString[] {
+  #folders(prefix: ByteString, separator: ByteString, range: VisibleRange): ByteString[] {
     const { rows } = this.#from.tables.kv;
     const names: ByteString[] = [];
-    for (let from: string | undefined = prefix; from !== undefined; ) {
+    for (let from: string | undefined = startOf(prefix, range); from !== undefined; ) {
       const key = rows.ceiling(from);
       if (key === undefined || !key.startsWith(prefix)) break;
       const at = key.indexOf(separator, prefix.length);
-      const name = at < 0 ? key : key.slice(0, at + separator.length);
-      names.push(name as ByteString);
+      const name = (at < 0 ? key : key.slice(0, at + separator.length)) as ByteString;
+      if ((range.after === "" || name > range.after) && range.isVisible(name) && names.push(name) === range.limit) break;
       from = at < 0 ? `${key}\0` : prefixEnd(name);
     }
     return names;
   }
 
-  #prefixIndex(prefix: ByteString, found: boolean, watch: WatchSet | undefined): number {
+  #prefixIndex(prefix: ByteString, watch: WatchSet | undefined): number {
     const { kv, tombstones } = this.#from.tables;
-    if (found) watch?.add(this.#from.hub, "prefix", prefix);
+    if (watch !== undefined && kv.rows.ceiling(prefix)?.startsWith(prefix)) watch.add(this.#from.hub, "prefix", prefix);
     else this.#watchMissing(prefix, watch);
     if (prefix === "") return this.#tableIndex();
     const index = Math.max(kv.rows.maxUnder(prefix), tombstones.rows.maxUnder(prefix));
@@ -79,6 +96,10 @@ export class KvReader {
     const shared = Math.max(sharedLength(key, rows.below(key)), sharedLength(key, rows.ceiling(key)));
     watch.add(this.#from.hub, "prefix", key.slice(0, shared));
   }
+}
+
+function startOf(prefix: string, { after }: KeyRange): string {
+  return after === "" || after < prefix ? prefix : `${after}\0`;
 }
 
 function sharedLength(a: string, b: string | undefined): number {

@@ -4,7 +4,8 @@
 // of another executable that has
 // Consul's command line and API, both are measured in one run, their rounds alternating, and the ratio is printed: ours by theirs.
 // With the path of etcd the section `keys` has a column for it.
-// Sections: rates, costs, keys, waiting, locks, failover, start, gossip, million, discovery, flips, agents, dns, planning, scheduling, traffic, lost-requests, encryption. What is measured is told at the head of each section's file in scripts/bench/.
+// Sections: rates, costs, keys, waiting, locks, failover, start, gossip, million, growth-keys, growth-services, growth-sessions, growth-values,
+// discovery, flips, agents, dns, planning, scheduling, traffic, lost-requests, encryption. What is measured is told at the head of each section's file in scripts/bench/.
 import { writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
@@ -19,6 +20,7 @@ import { benchFailover } from "./bench/failover.ts";
 import { Figures, printTable } from "./bench/figures.ts";
 import { benchFlips } from "./bench/flips.ts";
 import { benchGossip } from "./bench/gossip.ts";
+import { GROWTH_SECTIONS } from "./bench/growth.ts";
 import { benchKeys } from "./bench/keys.ts";
 import { Loader } from "./bench/loader.ts";
 import { benchLocks } from "./bench/locks.ts";
@@ -41,6 +43,7 @@ const SECTIONS: Readonly<Record<string, (bench: Bench) => Promise<void>>> = {
   start: benchStart,
   gossip: benchGossip,
   million: benchMillion,
+  ...GROWTH_SECTIONS,
   discovery: benchDiscovery,
   flips: benchFlips,
   agents: benchAgents,

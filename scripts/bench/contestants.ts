@@ -34,18 +34,18 @@ export interface Standing extends Contestant {
   leader(): Promise<ServerProcess>;
 }
 
-/** Settings of every server measured: without them Consul lets 200 connections in from one address. */
-const CONFIG = { limits: { http_max_conns_per_client: 12_000 }, log_level: "err" };
+/** Settings of every server measured: without them Consul lets 200 connections in from one address, and nobody can take a profile. */
+const CONFIG = { limits: { http_max_conns_per_client: 12_000 }, log_level: "err", enable_debug: true };
 
 /** Forms a cluster for each contestant, side by side, and ends them all when `use` is done. */
 export async function withClusters(
   bench: Bench,
-  options: Pick<ClusterOptions, "servers">,
+  options: Pick<ClusterOptions, "servers" | "config">,
   use: (standings: readonly Standing[]) => Promise<void>,
 ): Promise<void> {
   const clusters: Cluster[] = [];
   try {
-    for (const { program } of bench.contestants) clusters.push(await Cluster.form({ ...options, program, config: CONFIG }));
+    for (const { program } of bench.contestants) clusters.push(await Cluster.form({ ...options, program, config: { ...CONFIG, ...options.config } }));
     await use(
       bench.contestants.flatMap((contestant) => {
         const cluster = clusters[contestant.at];

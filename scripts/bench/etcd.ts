@@ -1,12 +1,15 @@
 import { request } from "node:http";
+import { connect } from "node:http2";
 import { join } from "node:path";
 import { freeLoopback } from "../../test/support/addresses.ts";
 import { Api } from "../../test/support/api.ts";
 import { RunningProgram, removeFolder, scratchFolder } from "../../test/support/processes.ts";
 import { until } from "../../test/support/until.ts";
 import { requestBytes } from "./raw-connection.ts";
+import { onEach } from "./watchers.ts";
 
 const SERVERS = 3;
+const WINDOW_BYTES = 4 * 2 ** 20;
 
 interface EtcdServer {
   readonly host: string;
@@ -41,6 +44,10 @@ export class Etcd implements AsyncDisposable {
 
   used(): number {
     return this.#servers.reduce((sum, { process }) => sum + process.processorMs(), 0);
+  }
+
+  memory(): number {
+    return this.#servers.reduce((sum, { process }) => sum + process.memory(), 0);
   }
 
   /** Where the leader is. */
@@ -89,6 +96,17 @@ export function etcdWatch(host: string, key: string, onChange: () => void): Prom
     });
     asked.on("error", reject).end(JSON.stringify({ create_request: { key: base64(key) } }));
   });
+}
+
+/** So many watchers of a short key on one stream of gRPC, as etcd's own client has them. Gives what ends them. */
+export function etcdStreamed(host: string, key: string, count: number, onChange: () => void): () => void {
+  const session = connect(`http://${host}:8500`, { settings: { initialWindowSize: WINDOW_BYTES } }, () => session.setLocalWindowSize(WINDOW_BYTES));
+  const stream = session.request({ ":method": "POST", ":path": "/etcdserverpb.Watch/Watch", "content-type": "application/grpc", te: "trailers" });
+  // The head of a message, then WatchRequest { create_request { key } }: each is field 1.
+  const create = Buffer.from([0, 0, 0, 0, key.length + 4, 0x0a, key.length + 2, 0x0a, key.length, ...Buffer.from(key)]);
+  stream.write(Buffer.concat(Array<Buffer>(count).fill(create)));
+  onEach(stream, key, onChange); // only events name the key
+  return () => session.destroy();
 }
 
 /** A worker of etcd's own locks: takes the lock, and gives what gives it back. */

@@ -26,7 +26,7 @@ async function failover({ cluster }: Standing): Promise<number> {
 }
 
 /** Writes at this server again and again until one is acknowledged; gives the time of that. */
-async function firstWrite(server: ServerProcess): Promise<number> {
+export async function firstWrite(server: ServerProcess): Promise<number> {
   for (let tries = 0; tries < 10_000; tries++) {
     const answer = await server.api.ask("PUT", "/v1/kv/failover", { body: `${tries} ${performance.now()}`, timeoutMs: 15_000 }).catch(() => undefined);
     if (answer?.status === 200) return performance.now();

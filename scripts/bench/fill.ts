@@ -11,15 +11,15 @@ export function keyName(folder: string, n: number): string {
   return `bench/${folder}/${String(n).padStart(8, "0")}`;
 }
 
-/** Writes keys from 0 on in transactions, with values that do not compress away. Resolves with the seconds it took. */
+/** Writes the keys from `from` up to `keys` in transactions, with values that do not compress away. Resolves with the seconds it took. */
 export async function fill(
   server: ServerProcess,
   folder: string,
-  { keys, valueBytes }: { readonly keys: number; readonly valueBytes: number },
+  { from = 0, keys, valueBytes }: { readonly from?: number; readonly keys: number; readonly valueBytes: number },
 ): Promise<number> {
   const pool = Buffer.from(crypto.getRandomValues(new Uint8Array(POOL_BYTES)));
   const valueFor = (n: number): string => pool.toString("base64", n % (POOL_BYTES - valueBytes), (n % (POOL_BYTES - valueBytes)) + valueBytes);
-  let next = 0;
+  let next = from;
   const begun = performance.now();
   const writer = async (): Promise<void> => {
     while (next < keys) {

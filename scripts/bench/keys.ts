@@ -1,17 +1,22 @@
 import { Api } from "../../test/support/api.ts";
+import { familyOf } from "../../test/support/programs.ts";
+import { sleep } from "../../test/support/until.ts";
 import { alternate, type Bench, ETCD, type Standing, withClusters } from "./contestants.ts";
 import { processorMs } from "./costs.ts";
-import { Etcd, etcdLocker, etcdPut, etcdRequests, etcdWatch } from "./etcd.ts";
+import { Etcd, etcdLocker, etcdPut, etcdRequests, etcdStreamed, etcdWatch } from "./etcd.ts";
 import { fill, keyName } from "./fill.ts";
 import type { LoadJob } from "./load.ts";
 import { locker, takeTurns } from "./locks.ts";
-import { type News, spread, waiters } from "./watchers.ts";
+import { type News, spread, streamed, waiters } from "./watchers.ts";
 
 const LISTED = 1_000;
 const KEYS = 4_096;
 const VALUE_BYTES = 100;
 const WATCHERS = 1_000;
 const WORKERS = 8;
+/** Garbage collectors tidy up for a while after a start. */
+const TIDY_MS = 30_000;
+const IDLE_MS = 10_000;
 
 type Operations = Readonly<Record<"put" | "get" | "list", LoadJob["operation"]>>;
 
@@ -29,7 +34,8 @@ interface Store {
   /** Where the leader is. */
   readonly leader: () => Promise<string>;
   readonly operations: Operations;
-  readonly news: () => Promise<News>;
+  /** `undefined` where watchers cannot share a stream. */
+  readonly news: (onOneStream: boolean) => Promise<News | undefined>;
   /** A worker's way to take the lock, which gives what gives it back. */
   readonly locker: () => Promise<() => Promise<() => Promise<void>>>;
 }
@@ -38,6 +44,7 @@ interface Store {
 export async function benchKeys(bench: Bench): Promise<void> {
   await withClusters(bench, { servers: 3 }, async (standings) => {
     await using etcd = bench.etcd === undefined ? undefined : await Etcd.form(bench.etcd);
+    await noteIdle(bench, standings, etcd);
     const stores = await Promise.all([...standings.map(storeOf), ...(etcd === undefined ? [] : [etcdStore(etcd)])]);
     const note = (store: Store, name: string, unit: string, value: number): void =>
       bench.figures.add(store.at, name, unit, unit === "a second" ? "more" : "less", value);
@@ -54,12 +61,17 @@ export async function benchKeys(bench: Bench): Promise<void> {
         note(store, `${label}: processor time for one`, "µs", ((store.used() - before) * 1000) / count);
       });
     }
-    await alternate(bench.rounds + 1, stores, async (store, round) => {
-      const { lastMs, cost } = await spread(await store.news());
-      if (round === 0) return;
-      note(store, `${WATCHERS} watchers of a key, to the last`, "ms", lastMs);
-      note(store, `${WATCHERS} watchers of a key: processor time for one`, "µs", cost);
-    });
+    for (const onOneStream of [false, true]) {
+      await alternate(2 * bench.rounds + 1, stores, async (store, round) => {
+        const news = await store.news(onOneStream);
+        if (news === undefined) return;
+        const { lastMs, cost } = await spread(news);
+        if (round === 0) return;
+        const label = `${WATCHERS} watchers of a key${onOneStream ? " on one stream" : ""}`;
+        note(store, `${label}, to the last`, "ms", lastMs);
+        note(store, `${label}: processor time for one`, "µs", cost);
+      });
+    }
     await alternate(bench.rounds + 1, stores, async (store, round) => {
       const before = store.used();
       const waits = await takeTurns(WORKERS, store.locker, bench.seconds);
@@ -71,7 +83,23 @@ export async function benchKeys(bench: Bench): Promise<void> {
   });
 }
 
-async function storeOf({ at, cluster }: Standing): Promise<Store> {
+async function noteIdle({ figures }: Bench, standings: readonly Standing[], etcd: Etcd | undefined): Promise<void> {
+  const clusters = standings.map(({ at, cluster: { servers } }) => ({
+    at,
+    used: () => processorMs(servers),
+    memory: () => servers.reduce((sum, { process }) => sum + process.memory(), 0),
+  }));
+  if (etcd !== undefined) clusters.push({ at: ETCD, used: () => etcd.used(), memory: () => etcd.memory() });
+  await sleep(TIDY_MS);
+  const before = clusters.map((cluster) => ({ ...cluster, usedMs: cluster.used() }));
+  await sleep(IDLE_MS);
+  for (const { at, used, usedMs, memory } of before) {
+    figures.add(at, "three idle servers: memory", "MiB", "less", memory() / 2 ** 20);
+    figures.add(at, "three idle servers: processor", "% of a core", "less", ((used() - usedMs) / IDLE_MS) * 100);
+  }
+}
+
+async function storeOf({ at, cluster, program }: Standing): Promise<Store> {
   const server = await cluster.leader();
   await fill(server, "list", { keys: LISTED, valueBytes: VALUE_BYTES });
   await fill(server, "load", { keys: KEYS, valueBytes: VALUE_BYTES });
@@ -82,12 +110,16 @@ async function storeOf({ at, cluster }: Standing): Promise<Store> {
     used,
     leader: async () => (await cluster.leader()).address,
     operations: { put: "put", get: "get", list: { path: "/v1/kv/bench/list/?recurse" } },
-    news: async () => {
+    news: async (onOneStream) => {
+      if (onOneStream && familyOf(program) === "consul") return undefined;
       const { api } = server;
       const index = (await api.ask("GET", "/v1/kv/watched")).headers["x-consul-index"];
       return {
         watchers: WATCHERS,
-        watch: (onAnswer) => waiters(server, WATCHERS, `/v1/kv/watched?index=${index}&wait=10m`, onAnswer),
+        watch: (onAnswer) =>
+          onOneStream
+            ? streamed(server, WATCHERS, `kv/watched?index=${index}`, onAnswer)
+            : waiters(server, WATCHERS, `/v1/kv/watched?index=${index}&wait=10m`, onAnswer),
         change: () => api.put("watched", String(performance.now())),
         used,
       };
@@ -113,9 +145,10 @@ async function etcdStore(etcd: Etcd): Promise<Store> {
       get: { requests: names.map(etcdRequests.get) },
       list: { requests: [etcdRequests.list("bench/list/")] },
     },
-    news: async () => ({
+    news: async (onOneStream) => ({
       watchers: WATCHERS,
       watch: async (onAnswer) => {
+        if (onOneStream) return etcdStreamed(host, "watched", WATCHERS, onAnswer);
         const ends = await Promise.all(Array.from({ length: WATCHERS }, () => etcdWatch(host, "watched", onAnswer)));
         return () => {
           for (const end of ends) end();

@@ -47,7 +47,7 @@ async function million(bench: Bench, standing: Standing): Promise<void> {
 }
 
 /** Reads one key every millisecond or so until `done`, and gives the longest time that one of these reads took. */
-async function longestGap(server: ServerProcess, done: Promise<unknown>): Promise<number> {
+export async function longestGap(server: ServerProcess, done: Promise<unknown>): Promise<number> {
   let finished = false;
   const settle = (): void => {
     finished = true;

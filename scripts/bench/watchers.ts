@@ -1,3 +1,5 @@
+import { request } from "node:http";
+import type { Readable } from "node:stream";
 import type { ServerProcess } from "../../test/support/server-process.ts";
 import { sleep, until } from "../../test/support/until.ts";
 import { RawConnection, requestBytes } from "./raw-connection.ts";
@@ -57,4 +59,29 @@ export async function quiet(used: () => number): Promise<void> {
     await sleep(LOOK_MS);
     if (used() - before < QUIET_MS) return;
   }
+}
+
+/** So many watchers of a read, as it stands behind `/v1/`, on one connection to `/v1/watch`. Gives what ends them. */
+export function streamed(server: ServerProcess, count: number, read: string, onAnswer: () => void): Promise<() => void> {
+  return new Promise((resolve, reject) => {
+    const query = Array<string>(count)
+      .fill(`on=${encodeURIComponent(read)}`)
+      .join("&");
+    const asked = request({ host: server.address, port: 8500, path: `/v1/watch?${query}` }, (answer) => {
+      onEach(answer, "event: change", onAnswer);
+      resolve(() => asked.destroy());
+    });
+    asked.on("error", reject).end();
+  });
+}
+
+/** Calls `found` whenever the text comes in a stream. */
+export function onEach(stream: Readable, text: string, found: () => void): void {
+  let rest = "";
+  stream.setEncoding("latin1").on("data", (chunk: string) => {
+    const parts = (rest + chunk).split(text);
+    for (let part = 1; part < parts.length; part++) found();
+    rest = (parts.at(-1) ?? "").slice(1 - text.length);
+  });
+  stream.on("error", () => {}); // its end
 }

@@ -6,6 +6,11 @@ import { isBuiltin } from "node:module";
 export const HEAD = "/* imports */";
 const IMPORT = /^import (?:(?:([\w$]+)|\* as ([\w$]+)|\{([^}]*)\}) from )?"([^"]+)";$/gm;
 const EXPORT = /^export \{([^}]*)\};$/m;
+/**
+ * An object literal that begins with a spread and has more. Node 20 gives each object made by `{ ...a, b }` a hidden class of its own: that takes four times the
+ * memory, and everything that reads such objects misses its inline caches. `{ ...null, ...a, b }` means the same and does not.
+ */
+const LEADING_SPREAD = /\{(?=\s+\.\.\.[\w$(!{])(?!\s+\.\.\.[\w$]+\s*\})/g;
 
 /** `packages` are those that are not built in. An `import` or `export` that is not understood stays, and V8 refuses the script. */
 export function scriptOf(module, packages) {
@@ -20,6 +25,7 @@ export function scriptOf(module, packages) {
       return statement.replace(/[^\n]+/g, "");
     })
     .replace(/\bimport\("([^"]+)"\)/g, (_, from) => `__later("${partName(from)}")`)
+    .replace(LEADING_SPREAD, "{ ...null,")
     .replace(EXPORT, (_, names) => `return {${names.replace(/^(\s*)([\w$]+)(?: as ([\w$]+))?/gm, (_, space, own, as) => `${space}${as ?? own}: ${own}`)}};`);
   return body
     .replace(HEAD, () => `(function (__load, __later, require, __url) { "use strict"; ${imports.join(" ")}`)

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
+import { transformSync } from "esbuild";
 import { ROOT } from "../house/files.ts";
 
 /** Runs `bin/kvorum`, and tells of each part of the program that it read whether V8 refused what was compiled before. */
@@ -22,6 +24,19 @@ describe("the program that the build has compiled", () => {
     const { output, refused } = versionWith(["--no-opt"]);
     assert.match(output, /^Kvorum v/);
     assert(refused.includes(true));
+  });
+
+  it("has `...null` before leading spreads in its code, and in none of its texts", () => {
+    const read = (name: string): string => readFileSync(join(ROOT, "dist", name), "latin1");
+    const parts = read(".built")
+      .split("\n")
+      .filter((name) => name.endsWith(".cjs") && read(name).includes("{ ...null,"));
+    assert(parts.length > 0);
+    // Spaces that are left after this are those of texts.
+    assert.deepEqual(
+      parts.filter((name) => transformSync(read(name), { minifyWhitespace: true }).code.includes("{ ...null,")),
+      [],
+    );
   });
 });
 

@@ -19,12 +19,32 @@ export function* differences<V>(before: FrozenTree<V>, after: FrozenTree<V>): Ge
     if (old.node !== undefined && old.node === now.node) {
       old.skip();
       now.skip();
+    } else if (old.node?.leaf === true && now.node?.leaf === true && old.node.keys.at(-1) === now.node.keys.at(-1)) {
+      yield* betweenLeaves(old.node, now.node);
+      old.skip();
+      now.skip();
     } else if (old.height > 0 || now.height > 0) {
       const { height } = old;
       if (height >= now.height) old.open();
       if (now.height >= height && now.height > 0) now.open();
     } else yield* step(old, now);
   }
+}
+
+/** The usual case, without opening them: two leaves that end with the same key. */
+function betweenLeaves<V>(old: TreeNode<V>, now: TreeNode<V>): Difference<V>[] {
+  const found: Difference<V>[] = [];
+  for (let oldAt = 0, nowAt = 0; oldAt < old.keys.length; ) {
+    const oldKey = old.keys[oldAt] as string;
+    const nowKey = now.keys[nowAt] as string;
+    if (oldKey === nowKey) {
+      const before = old.values[oldAt++];
+      const after = now.values[nowAt++];
+      if (before !== after) found.push({ key: oldKey, before, after });
+    } else if (oldKey < nowKey) found.push({ key: oldKey, before: old.values[oldAt++], after: undefined });
+    else found.push({ key: nowKey, before: undefined, after: now.values[nowAt++] });
+  }
+  return found;
 }
 
 /** Both are at an entry or at their end. */

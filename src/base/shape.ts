@@ -1,5 +1,6 @@
 import type { ByteString } from "./byte-string.ts";
 import { KvorumError } from "./errors.ts";
+import { flatString } from "./flat-string.ts";
 
 /**
  * Takes plain data that was decoded from bytes, stored here or sent by another server, and gives it with its type. Throws `ShapeError` when it is not of
@@ -23,7 +24,7 @@ export class ShapeError extends KvorumError {
   }
 }
 
-export const text: Shape<string> = (value, path) => (typeof value === "string" ? value : wrong("text", path));
+export const text: Shape<string> = (value, path) => (typeof value === "string" ? flatString(value) : wrong("text", path));
 export const flag: Shape<boolean> = (value, path) => (typeof value === "boolean" ? value : wrong("true or false", path));
 /** Any number, infinite ones included. */
 export const real: Shape<number> = (value, path) => (typeof value === "number" ? value : wrong("a number", path));

@@ -40,7 +40,8 @@ export class PlainHeaders {
   }
 
   get(name: string): string {
-    return this.#values[this.#names.indexOf(name)] ?? "";
+    const at = this.#names.indexOf(name);
+    return at === -1 ? "" : (this.#values[at] ?? "");
   }
 }
 
@@ -90,6 +91,7 @@ export function withPlainLine(chunk: Buffer): Buffer {
 }
 
 function escaped(latin1: string): string {
+  if (latin1.search(RAW_BYTE) === -1) return latin1;
   return latin1.replace(RAW_BYTE, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`);
 }
 

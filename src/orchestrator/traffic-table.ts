@@ -53,7 +53,7 @@ export class TrafficTable {
     for (const { key, before: old, after } of differences(before?.tasks ?? new CowTree<TaskRow>().freeze(), view.tasks)) {
       if (after === undefined || hasEnded(after)) this.#leaving.delete(key);
       const { serviceId = "" } = after ?? old ?? {};
-      if (isReached(old) || isReached(after)) this.#setTask(serviceId, key, placeOf(view, after));
+      if (this.#entries.has(serviceId) && (isReached(old) || isReached(after))) this.#setTask(serviceId, key, placeOf(view, after));
     }
     for (const { key, before: old, after } of differences(before?.nodes ?? new CowTree<NodeRow>().freeze(), view.nodes)) {
       if (old?.status.state === after?.status.state && old?.status.address === after?.status.address) continue;

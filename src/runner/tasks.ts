@@ -93,8 +93,10 @@ export class Tasks {
   #take({ tasks, secrets, configs, networks }: Assignments): void {
     const assigned = { secrets, configs, networks };
     const wanted = new Set<string>();
+    const usedNetworks = new Set<string>();
     for (const task of tasks) {
       wanted.add(task.id);
+      for (const { networkId } of task.networks) usedNetworks.add(networkId);
       const known = this.#running.get(task.id);
       if (known === undefined) this.#begin({ task, assigned });
       else {
@@ -108,7 +110,7 @@ export class Tasks {
       if (!wanted.has(id)) void this.#remove(id);
     }
     this.#told = true;
-    this.#usedNetworks = new Set(tasks.flatMap((task) => task.networks.map(({ networkId }) => networkId)));
+    this.#usedNetworks = usedNetworks;
     this.#keepNetworks();
   }
 

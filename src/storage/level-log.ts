@@ -174,7 +174,7 @@ export class LevelLog implements RaftLog {
     const head: Head = { ...next, sequence: this.#head.sequence + 1 };
     operations.push({ type: "put", key: HEAD_KEY, value: this.#options.cipher.seal(HEAD_PLACE, encodeHead(head)) });
     try {
-      await this.#options.database.batch(operations, { sync: true });
+      await writeBatch(this.#options.database, operations);
     } catch (error) {
       this.#state = "failed";
       throw new KvorumError("disk", `Cannot write the raft log in "${this.#options.folder}": ${messageOf(error)}`, { cause: error });
@@ -212,6 +212,12 @@ export class LevelLog implements RaftLog {
         this.#reclaiming = undefined;
       });
   }
+}
+
+/** Writes and syncs. `batch` would first copy and encode each operation, though all are bytes already: a tenth of a follower's work for a single write. */
+function writeBatch(database: LogDatabase, operations: readonly Operation[]): Promise<void> {
+  const store = database as LogDatabase & { _batch(operations: readonly Operation[], options: { readonly sync: boolean }): Promise<void> };
+  return store._batch(operations, { sync: true });
 }
 
 /** LevelDB's own `compactRange`, which the types of `level` leave out since browsers have none. */

@@ -38,7 +38,7 @@ export class SwarmRun implements AsyncDisposable {
 
   private constructor(cluster: Cluster) {
     this.#cluster = cluster;
-    const execArgv = ["--import", "tsx", "--max-old-space-size=8192"];
+    const execArgv = ["--import", "tsx", "--max-old-space-size=8192", "--min-semi-space-size=128", "--max-semi-space-size=128"];
     this.#crowd = fork(fileURLToPath(new URL("./main.ts", import.meta.url)), [], { execArgv });
   }
 

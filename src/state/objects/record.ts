@@ -17,7 +17,8 @@ export function objectRecord(value: unknown): readonly [ObjectTableName, Row] {
 /** A row of this table as it came. */
 export function rowShape(table: ObjectTableName, value: unknown, path: string): Readonly<Record<string, unknown>> {
   const given = object(value, path);
-  if (text(given["id"], `${path}.id`) === "") return wrong("an id", `${path}.id`);
+  const id = text(given["id"], `${path}.id`);
+  if (id === "") return wrong("an id", `${path}.id`);
   OBJECT_TABLES[table].shape(given, path);
-  return given;
+  return Object.assign(given, { id }); // the same text, as a flat string: it is the key of a tree
 }

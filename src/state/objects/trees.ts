@@ -46,7 +46,7 @@ export class ObjectTrees implements Stored {
     const { unique, groups } = definitionOf(table);
     const names = unique?.(row) ?? [];
     const places = groups?.(row) ?? [];
-    if (before !== undefined && isSame(names, unique?.(before)) && isSame(places.flat(), groups?.(before).flat())) return before;
+    if (before !== undefined && isSame(names, unique?.(before)) && isSameGroups(places, groups?.(before))) return before;
     const keys = places.map(([group, of]) => keyOf(table, group, of, row.id));
     if (before !== undefined) this.#forget(table, before, { names, keys });
     for (const name of names) this.names.set(keyOf(table, name), row.id);
@@ -87,6 +87,10 @@ export function definitionOf(table: ObjectTableName): ObjectTable<Row> {
 
 function isSame(texts: readonly string[], others: readonly string[] = []): boolean {
   return texts.length === others.length && texts.every((text, at) => text === others[at]);
+}
+
+function isSameGroups(groups: readonly (readonly string[])[], others: readonly (readonly string[])[] = []): boolean {
+  return groups.length === others.length && groups.every((group, at) => isSame(group, others[at]));
 }
 
 interface Grouped<T extends ObjectTableName> {

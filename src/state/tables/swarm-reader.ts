@@ -98,9 +98,13 @@ export class SwarmReader {
     const topic = TOPIC.assignments(nodeId);
     if (since > 0 && indexes.rows.get(topic) === since) return this.#indexed(topic, watch, { node, ...NOTHING, unchanged: "all" });
     const tasks = membersOf(tasksOf(objects), "tasks", "node", nodeId).filter(isAssigned);
-    const secrets = new Set(tasks.flatMap(({ spec }) => (spec.ContainerSpec?.Secrets ?? []).map(({ SecretID }) => SecretID)));
-    const configs = new Set(tasks.flatMap(({ spec }) => (spec.ContainerSpec?.Configs ?? []).map(({ ConfigID }) => ConfigID)));
-    const networks = new Set(tasks.flatMap((task) => task.networks.map(({ networkId }) => networkId)));
+    const [secrets, configs, networks] = [new Set<string>(), new Set<string>(), new Set<string>()];
+    for (const task of tasks) {
+      const container = task.spec.ContainerSpec;
+      for (const { SecretID } of container?.Secrets ?? NOTHING.secrets) secrets.add(SecretID);
+      for (const { ConfigID } of container?.Configs ?? NOTHING.configs) configs.add(ConfigID);
+      for (const { networkId } of task.networks) networks.add(networkId);
+    }
     const present = <V>(ids: ReadonlySet<string>, get: (id: string) => V | undefined): readonly V[] =>
       [...ids].map(get).filter((row): row is NonNullable<typeof row> => row !== undefined);
     const assignments = {

@@ -1,20 +1,21 @@
 import { isIPv4 } from "node:net";
 import type { NetworkRow, TrafficService, TrafficTask } from "../model/index.ts";
 import type { VirtualAddresses } from "./ports.ts";
+import { taskChanges } from "./task-changes.ts";
 
 /** Before the name of a service: the addresses of its tasks, not that of the service. */
 const TASKS = "tasks.";
 
 /**
  * What containers find under the names of services, of their tasks, and under aliases: addresses on the networks that both sides have. A service has one of its own,
- * unless it wants none or this node cannot balance: then its name gives all its tasks. Kept by service, so that a change costs no more than its service has tasks.
+ * unless it wants none or this node cannot balance: then its name gives all its tasks.
  * Containers that are no tasks are found by their own names.
  */
 export class ServiceNames {
   readonly #virtualAddresses: Pick<VirtualAddresses, "work"> | undefined;
   readonly #services = new Map<string, TrafficService>();
-  /** Ids of services, by each name that leads to one of them. */
-  readonly #byName = new Map<string, Set<string>>();
+  /** Ids of services, by each name that leads to one of them, with how many times the service and its tasks have that name. */
+  readonly #byName = new Map<string, Map<string, number>>();
   /** Networks of the containers of this node, by each of their addresses. */
   #clients: ReadonlyMap<string, readonly string[]> = new Map();
   /** Containers that are no tasks, by each of their names; addresses with prefix lengths. */
@@ -29,13 +30,15 @@ export class ServiceNames {
   /** `undefined`: the service is gone. */
   update(id: string, service: TrafficService | undefined): void {
     const before = this.#services.get(id);
-    if (before !== undefined) this.#remove(before);
     // One that is on no network is found by nobody.
-    if (service === undefined || !isOnNetworks(service)) this.#services.delete(id);
-    else {
-      this.#services.set(id, service);
-      this.#add(service);
-    }
+    const after = service !== undefined && isOnNetworks(service) ? service : undefined;
+    const { removed, added } = taskChanges(before, after);
+    for (const name of namesOf(before, removed)) this.#count(name, id, -1);
+    for (const name of namesOf(after, added)) this.#count(name, id, 1);
+    if (after === undefined) this.#services.delete(id);
+    else this.#services.set(id, after);
+    for (const { networkId, address } of after?.virtualIps ?? []) this.#subnets.set(networkId, address);
+    for (const { networks } of added) for (const { networkId, addresses } of networks) for (const address of addresses) this.#subnets.set(networkId, address);
   }
 
   /** The tasks of this node, running or not: a container may look for others before it is healthy itself. */
@@ -75,7 +78,7 @@ export class ServiceNames {
     const networks = this.#clients.get(address) ?? this.#networksAround(address);
     const found = new Set((attached ?? []).filter(({ networkId }) => networks.includes(networkId)).map((one) => bare(one.address)));
     let isKnown = found.size > 0;
-    for (const id of ids ?? []) {
+    for (const id of ids?.keys() ?? []) {
       const service = this.#services.get(id);
       if (service === undefined || !networksOf(service).some((network) => networks.includes(network))) continue;
       isKnown = true;
@@ -86,23 +89,13 @@ export class ServiceNames {
     return isKnown ? [...found] : undefined;
   }
 
-  #add(service: TrafficService): void {
-    for (const name of namesOf(service)) {
-      const ids = this.#byName.get(name);
-      if (ids === undefined) this.#byName.set(name, new Set([service.id]));
-      else ids.add(service.id);
-    }
-    for (const { networkId, address } of service.virtualIps) this.#subnets.set(networkId, address);
-    for (const { networks } of service.tasks)
-      for (const { networkId, addresses } of networks) for (const address of addresses) this.#subnets.set(networkId, address);
-  }
-
-  #remove(service: TrafficService): void {
-    for (const name of namesOf(service)) {
-      const ids = this.#byName.get(name);
-      ids?.delete(service.id);
-      if (ids?.size === 0) this.#byName.delete(name);
-    }
+  #count(name: string, serviceId: string, change: 1 | -1): void {
+    const counts = this.#byName.get(name) ?? new Map<string, number>();
+    const count = (counts.get(serviceId) ?? 0) + change;
+    if (count === 0) counts.delete(serviceId);
+    else counts.set(serviceId, count);
+    if (counts.size === 0) this.#byName.delete(name);
+    else this.#byName.set(name, counts);
   }
 
   /** For containers that are no tasks: the networks whose subnets their address is in. */
@@ -113,9 +106,9 @@ export class ServiceNames {
   }
 }
 
-function namesOf({ name, tasks }: TrafficService): ReadonlySet<string> {
+function namesOf(service: TrafficService | undefined, tasks: readonly TrafficTask[]): readonly string[] {
   const names = tasks.flatMap((task) => [task.name, task.hostname, ...task.networks.flatMap(({ aliases }) => aliases)]);
-  return new Set([name, ...names].filter((one) => one !== "").map((one) => one.toLowerCase()));
+  return [service?.name ?? "", ...names].filter((one) => one !== "").map((one) => one.toLowerCase());
 }
 
 function isOnNetworks({ virtualIps, tasks }: TrafficService): boolean {

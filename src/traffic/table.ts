@@ -2,6 +2,7 @@ import type { PortConfig, TrafficChanges, TrafficService, TrafficTask } from "..
 import type { Backend } from "./balancer.ts";
 import type { VirtualAddresses } from "./ports.ts";
 import { ServiceNames } from "./service-names.ts";
+import { taskChanges } from "./task-changes.ts";
 
 /** Where the tasks of all services are, as the leader has told. */
 export class Table {
@@ -49,8 +50,9 @@ export class Table {
   }
 
   #replace(id: string, service: TrafficService | undefined): void {
-    for (const task of this.#services.get(id)?.tasks ?? []) this.#tasks.delete(task.id);
-    for (const task of service?.tasks ?? []) this.#tasks.add(task.id);
+    const { removed, added } = taskChanges(this.#services.get(id), service);
+    for (const task of removed) this.#tasks.delete(task.id);
+    for (const task of added) this.#tasks.add(task.id);
     if (service === undefined) this.#services.delete(id);
     else this.#services.set(id, service);
     this.names.update(id, service);

@@ -36,6 +36,17 @@ describe("ServiceNames", () => {
     for (const [name, client, found] of table) assert.deepEqual(names.find(name, client), found, `${name} for ${client}`);
   });
 
+  it("knows after any change of tasks what it would know had it been told only the result", () => {
+    const [a, b, c] = [task("a", ["front", "10.1.0.3", "www"]), task("b", ["front", "10.1.0.4", "www"]), task("c", ["front", "10.1.0.5", "api"])];
+    const lists = [[], [a], [b], [a, b], [b, a], [a, c], [a, b, c], [c, b], [task("a", ["front", "10.1.0.6", "api"]), b]];
+    const answersAfter = (...steps: readonly (readonly TrafficTask[])[]): unknown => {
+      const names = new ServiceNames();
+      for (const tasks of steps) names.update("s1", service("s1", "web", ...tasks));
+      return ["web", "www", "api", "host-a", "web.1.b", "host-c"].map((name) => names.find(name, "10.1.0.9"));
+    };
+    for (const first of lists) for (const second of lists) for (const last of lists) assert.deepEqual(answersAfter(first, second, last), answersAfter(last));
+  });
+
   it("gives the address of the service where that works, also for an alias, and its tasks by their own names", () => {
     const balance = { work: true };
     const names = new ServiceNames(balance);

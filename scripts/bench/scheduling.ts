@@ -1,7 +1,7 @@
 import { sleep } from "../../test/support/until.ts";
 import type { Bench } from "./contestants.ts";
 import { REPLICAS, serviceOf, TASKS_PER_NODE } from "./crowd/services.ts";
-import { type Spent, SwarmRun } from "./crowd/swarm-run.ts";
+import { type ServiceJson, type Spent, SwarmRun } from "./crowd/swarm-run.ts";
 import { median } from "./figures.ts";
 
 /** So many services have a published port. */
@@ -9,6 +9,7 @@ const PUBLISHED = 10;
 const FIRST_PORT = 20_000;
 const IDLE_MS = 60_000;
 const LOOKS = 9;
+const PARALLELISM = 50;
 /** Requests for services at a time. */
 const CLIENTS = 8;
 
@@ -30,6 +31,7 @@ export async function benchScheduling({ figures, nodes }: Bench): Promise<void> 
 
   noteStep(`${nodes} agents join`, await run.measure(() => run.join(nodes)), nodes);
   const begun = performance.now();
+  const agentsMs = (await run.command({ kind: "count" })).processorMs;
   const placed = await run.measure(async () => {
     await create(run, tasks);
     note("services created", "a second", Math.ceil(tasks / REPLICAS) / ((performance.now() - begun) / 1000));
@@ -37,18 +39,18 @@ export async function benchScheduling({ figures, nodes }: Bench): Promise<void> 
   });
   note(`${tasks} tasks placed and started`, "a second", tasks / placed.seconds);
   note("processor of the servers for a task, until it runs", "ms", placed.processorMs / tasks);
+  note("processor of the agents for a task", "ms", ((await run.command({ kind: "count" })).processorMs - agentsMs) / tasks);
   await noteLooks(run, note);
   note("memory of the largest server", "MB", run.memory() / 2 ** 20);
   note("three servers while nothing happens", "% of a core", ((await run.measure(() => sleep(IDLE_MS))).processorMs / IDLE_MS) * 100);
   note("nodes wrongly taken for lost", "", nodes - (await run.readyNodes()));
 
   const lost = Math.round(nodes / 10);
-  const replaced = await run.measure(() =>
-    lose(run, { lost, left: nodes - lost, noteDown: (seconds) => note(`${lost} nodes killed until all are known to be down`, "s", seconds) }),
-  );
-  note("the same until all their tasks run elsewhere", "s", replaced.seconds);
+  note(`${lost} nodes killed until all their tasks run elsewhere`, "s", (await run.measure(() => lose(run, lost))).seconds);
+  note(`${REPLICAS} tasks updated, ${PARALLELISM} at a time`, "s", (await run.measure(() => updateOne(run))).seconds);
   const more = Math.round(tasks / 20);
   note(`${more} tasks more, the leader killed meanwhile, until all run`, "s", (await run.measure(() => scaleWithoutLeader(run, more))).seconds);
+  note("a global service on top, until it runs everywhere", "s", (await run.measure(() => addGlobal(run, nodes - lost))).seconds);
   note("all services removed, until no task is left", "s", (await run.measure(() => removeAll(run))).seconds);
 }
 
@@ -79,20 +81,25 @@ async function noteLooks(run: SwarmRun, note: (name: string, unit: string, value
   }
 }
 
-interface Loss {
-  readonly lost: number;
-  readonly left: number;
-  readonly noteDown: (seconds: number) => void;
+async function lose(run: SwarmRun, lost: number): Promise<void> {
+  const { running } = await run.command({ kind: "count" });
+  await run.command({ kind: "kill", agents: lost });
+  // To the servers, tasks of lost nodes still run until others do: so the agents are asked.
+  await run.agentsRun((tasks) => tasks >= running);
 }
 
-async function lose(run: SwarmRun, { lost, left, noteDown }: Loss): Promise<void> {
+async function updateOne(run: SwarmRun): Promise<void> {
+  const read = async (): Promise<ServiceJson> => (await run.get("services/service1")) as ServiceJson;
+  const { Spec, Version } = await read();
+  const TaskTemplate = { ...serviceOf(1, REPLICAS).TaskTemplate, ContainerSpec: { Image: "app:2" } };
+  await run.ask("POST", `services/service1/update?version=${Version.Index}`, { ...Spec, TaskTemplate, UpdateConfig: { Parallelism: PARALLELISM } });
+  await run.eventually("the update is complete", async () => (await read()).UpdateStatus?.State === "completed");
+}
+
+async function addGlobal(run: SwarmRun, nodes: number): Promise<void> {
   const { running } = await run.command({ kind: "count" });
-  const begun = performance.now();
-  await run.command({ kind: "kill", agents: lost });
-  await run.eventually("the nodes are known to be down", async () => (await run.readyNodes()) <= left);
-  noteDown((performance.now() - begun) / 1000);
-  // To the servers, tasks of lost nodes still run until others do: so the agents are asked.
-  await run.eventually("the tasks run elsewhere", async () => (await run.command({ kind: "count" })).running >= running);
+  await run.ask("POST", "services/create", { Name: "global", ...serviceOf(1, 0), Mode: { Global: {} } });
+  await run.agentsRun((tasks) => tasks >= running + nodes);
 }
 
 async function scaleWithoutLeader(run: SwarmRun, tasks: number): Promise<void> {
@@ -106,12 +113,13 @@ async function scaleWithoutLeader(run: SwarmRun, tasks: number): Promise<void> {
     wanted += replicas;
   }
   // To the servers, tasks of lost nodes still run.
-  await run.eventually("all tasks run", async () => (await run.command({ kind: "count" })).running >= wanted);
+  await run.agentsRun((running) => running >= wanted);
   restart();
 }
 
 async function removeAll(run: SwarmRun): Promise<void> {
   for (const { ID } of await run.services()) await run.ask("DELETE", `services/${ID}`);
+  await run.agentsRun((running) => running === 0);
   // Nobody can say of lost nodes that their tasks have ended, so these stay in the list.
   const lost = new Set((await run.nodes()).flatMap(({ ID, Status }) => (Status.State === "ready" ? [] : [ID])));
   const tasks = async (): Promise<readonly { readonly NodeID?: string }[]> => (await run.get("tasks")) as readonly { readonly NodeID?: string }[];

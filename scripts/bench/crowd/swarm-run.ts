@@ -8,6 +8,7 @@ import type { CrowdAnswer, CrowdCommand } from "./main.ts";
 /** For steps of which nobody knows how long they take. */
 const PATIENCE_MS = 1_800_000;
 const LOOK_MS = 1_000;
+const COUNT_MS = 200;
 const SERVERS = 3;
 
 export interface ServiceJson {
@@ -90,6 +91,11 @@ export class SwarmRun implements AsyncDisposable {
     await this.eventually("all tasks run", async () =>
       (await this.services()).every(({ ServiceStatus: { RunningTasks, DesiredTasks } }) => RunningTasks === DesiredTasks),
     );
+  }
+
+  /** Until the number of tasks that run on the agents is as wanted. Asking them costs the servers nothing. */
+  async agentsRun(isWanted: (tasks: number) => boolean): Promise<void> {
+    await until("the agents run their tasks", async () => isWanted((await this.command({ kind: "count" })).running), PATIENCE_MS, COUNT_MS);
   }
 
   async scale(service: ServiceJson, replicas: number): Promise<void> {

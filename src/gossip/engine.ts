@@ -88,7 +88,10 @@ export class Engine implements Disposable {
 
   #arm(): void {
     if (this.#closed || this.#settling) return;
-    const due = Math.min(this.gossip.dueMs, this.serf.dueMs);
+    const { intents, queries, events } = this.serf.queued;
+    const gossipDue = intents + queries + events > 0 ? this.gossip.dueMs : this.gossip.quietDueMs;
+    // A round that was left out is due now, not late.
+    const due = Math.max(this.#clock.now(), Math.min(gossipDue, this.serf.dueMs));
     if (due >= this.#wakeAtMs) return;
     this.#timer?.[Symbol.dispose]();
     this.#wakeAtMs = due;

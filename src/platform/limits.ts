@@ -29,7 +29,7 @@ export const QUANTILE_SAMPLES = 512;
 export const STALL_MS = 50;
 
 /** How often the event loop is asked. A stall of a half second, such as could depose a leader, is always met; forty times a second cost 0.4 % of a core. */
-export const LAG_PROBE_MS = 100;
+export const LAG_PROBE_MS = 250;
 
 /** How often somebody who judges others by time looks whether this process itself stood still. */
 export const LOST_TIME_PROBE_MS = 500;

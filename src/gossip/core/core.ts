@@ -108,6 +108,15 @@ export class GossipCore {
     return due;
   }
 
+  /**
+   * The same for a driver that has no broadcasts of its own: without rounds of gossip that would send nothing. They go on while somebody is probed or suspected,
+   * since a round that comes late is how a stall is noticed.
+   */
+  get quietDueMs(): number {
+    const { queue, members } = this.#shared;
+    return queue.size > 0 || members.suspects.size > 0 || this.#prober.isProbing ? this.dueMs : Math.min(this.#prober.dueMs, this.#pushPullAtMs);
+  }
+
   step(event: GossipEvent, nowMs: number): readonly GossipEffect[] {
     this.#shared.nowMs = nowMs;
     this.#shared.effects = [];

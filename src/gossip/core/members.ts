@@ -38,7 +38,7 @@ export class MemberTable {
     return this.#alive;
   }
 
-  get suspects(): Iterable<MemberRow> {
+  get suspects(): ReadonlySet<MemberRow> {
     return this.#suspects;
   }
 

@@ -59,6 +59,10 @@ export class Prober {
     return due;
   }
 
+  get isProbing(): boolean {
+    return this.#probe !== undefined;
+  }
+
   tick(): void {
     const { nowMs } = this.#shared;
     this.#expireForwarded();

@@ -23,6 +23,19 @@ describe("a pool of members", () => {
     });
   }
 
+  it("tells news at once after a pause without rounds of gossip", () => {
+    const pool = formed(3, 1);
+    pool.run(30_000);
+    const { core } = pool.node(0);
+    assert.ok(
+      pool.run(5_000, () => core.dueMs < pool.nowMs && core.quietDueMs > pool.nowMs),
+      "a round is left out",
+    );
+
+    pool.update(0);
+    assert.ok(core.quietDueMs <= pool.nowMs);
+  });
+
   it("sees a killed member fail everywhere, no sooner than the shortest suspicion (SWIM §4.2)", () => {
     for (let seed = 1; seed <= 8; seed++) {
       const pool = formed(7, seed);

@@ -182,7 +182,7 @@ export class Pool {
   }
 
   #arm(node: Node): void {
-    const due = Math.max(node.core.dueMs, this.nowMs);
+    const due = Math.max(node.core.quietDueMs, this.nowMs);
     if (due >= node.wakeAtMs) return;
     node.wakeAtMs = due;
     this.#at(due, () => {

@@ -7,14 +7,14 @@ const NO_ENGINE = "none";
 /** Reads `engine`, `engine_api`, `enable_process_tasks` and `publish_path`; notes addresses that are neither a socket nor a TCP address. */
 export function engineSettings(from: Reader): EngineSettings {
   const processes = from.bool("enable_process_tasks");
-  const path = from.string("publish_path").trim().toLowerCase() || "agent";
-  if (path !== "agent" && path !== "kernel") from.errors.push(`publish_path must be agent or kernel, not ${JSON.stringify(path)}`);
+  const path = from.string("publish_path").trim().toLowerCase() || "auto";
+  if (path !== "auto" && path !== "agent" && path !== "kernel") from.errors.push(`publish_path must be auto, agent or kernel, not ${JSON.stringify(path)}`);
   const none = from.string("engine").trim() === NO_ENGINE;
   return {
     host: none ? NO_ENGINE : addressAt(from, "engine"),
     api: addressAt(from, "engine_api"),
     processes,
-    publishPath: path === "kernel" ? "kernel" : "agent",
+    publishPath: path === "kernel" || path === "agent" ? path : "auto",
   };
 }
 

@@ -88,7 +88,7 @@ export interface EngineSettings {
   /** Whether tasks may run as plain processes here: those whose image is `process`. A dev agent does unless told otherwise. */
   readonly processes: boolean;
   /** Who brings connections from published ports to tasks. */
-  readonly publishPath: "agent" | "kernel";
+  readonly publishPath: "auto" | "agent" | "kernel";
 }
 
 /** The whole configuration of one agent, merged, checked and frozen. Every duration is in milliseconds. */

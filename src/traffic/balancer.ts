@@ -6,6 +6,8 @@ export interface Backend {
   readonly taskId: string;
   readonly host: string;
   readonly port: number;
+  /** It runs on this node. */
+  readonly isHere: boolean;
 }
 
 /** Chooses the tasks behind one published port in turns. */

@@ -1,13 +1,28 @@
 import { KvorumError } from "../base/errors.ts";
 import { formatAddress, type Network, type Processes, parseAddress } from "../platform/index.ts";
-import { CHAINS, type Family, type KernelRoute, kernelRules, portChains, portChainsIn, probeRules, type WrittenPorts } from "./kernel-rules.ts";
-import { maxRuleListBytes, maxRuleOutputBytes, PROBE_MS, RULES_MS } from "./limits.ts";
+import type { Backend } from "./balancer.ts";
+import {
+  CHAINS,
+  engineForwardsIn,
+  type Family,
+  type KernelRoute,
+  kernelRules,
+  MARKS,
+  type PortChains,
+  portChains,
+  portChainsIn,
+  probeRules,
+  type WrittenPorts,
+} from "./kernel-rules.ts";
+import { maxRuleListBytes, PROBE_MS } from "./limits.ts";
+import { ignoreFailure, runTool, type ToolOptions } from "./run-tool.ts";
 
 /** Where our chains are called from. */
 const CALLS: readonly (readonly string[])[] = [
   ["nat", "PREROUTING", "-m", "addrtype", "--dst-type", "LOCAL", "-j", CHAINS.destination],
   ["nat", "POSTROUTING", "-j", CHAINS.source],
   ["filter", "FORWARD", "-j", CHAINS.forward],
+  ["mangle", "POSTROUTING", "-m", "conntrack", "!", "--ctstatus", "ASSURED", "-m", "connmark", "--mark", MARKS.any, "-j", CHAINS.retry],
 ];
 const PROBE_CALL = ["nat", "OUTPUT", "-p", "tcp", "-j", CHAINS.probe];
 /** Nothing listens there: who is answered was led elsewhere. */
@@ -18,6 +33,8 @@ export class KernelTables {
   readonly family: Family;
   readonly #processes: Processes;
   readonly #network: Network;
+  /** Lists of tasks, and the same with the containers of this node at their own addresses. */
+  readonly #resolved = new WeakMap<readonly Backend[], readonly Backend[]>();
   /** `undefined`: somebody else may have written some. */
   #written: WrittenPorts | undefined;
 
@@ -49,16 +66,17 @@ export class KernelTables {
     }
   }
 
-  /** Brings our rules to these in one step. The kernel's work grows with the ports whose tasks have changed. */
-  async write(routes: readonly KernelRoute[]): Promise<void> {
+  /** Brings our rules to these in one step, and returns what they lead to. The kernel's work grows with the ports whose tasks have changed. */
+  async write(routes: readonly KernelRoute[]): Promise<PortChains> {
     const before = this.#written ?? (await this.#listed());
-    const after = portChains(routes, this.family.version);
+    const after = await this.#resolve(portChains(routes, this.family.version));
     const isFirst = this.#written === undefined;
     this.#written = undefined; // until all of it is there
     const lines = kernelRules(before, after, this.family.version);
     if (lines.length > 0) await this.#restore(lines);
     if (isFirst) for (const call of CALLS) await this.#call(call);
     this.#written = after;
+    return after;
   }
 
   /** Takes all of our rules away, also those of an earlier agent. */
@@ -66,6 +84,19 @@ export class KernelTables {
     for (const call of [...CALLS, PROBE_CALL]) await this.#drop(call);
     const ports = [...(await this.#listed()).keys()];
     if (ports.length > 0) await this.#restore(["*nat", ...ports.flatMap((name) => [`-F ${name}`, `-X ${name}`]), "COMMIT"]);
+  }
+
+  /** The kernel rewrites a destination only once, so the engine's rule for a container of this node would not apply after ours. */
+  async #resolve(chains: PortChains): Promise<PortChains> {
+    const fresh = [...chains.values()].filter(({ backends }) => !this.#resolved.has(backends));
+    const isNeeded = fresh.some(({ backends }) => backends.some(({ isHere }) => isHere));
+    const command = [this.family.program, "-w", "-t", "nat", "-S", "DOCKER"];
+    const forwards = engineForwardsIn(isNeeded ? await this.#run(command, { keepBytes: maxRuleListBytes }).catch(ignoreFailure) : "");
+    for (const { protocol, backends } of fresh) {
+      const resolved = backends.map((backend) => (backend.isHere ? { ...backend, ...forwards.get(`${backend.port}/${protocol}`) } : backend));
+      this.#resolved.set(backends, resolved);
+    }
+    return new Map([...chains].map(([name, route]) => [name, { ...route, backends: this.#resolved.get(route.backends) ?? [] }]));
   }
 
   async #listed(): Promise<WrittenPorts> {
@@ -87,9 +118,7 @@ export class KernelTables {
       ["-F", ours],
       ["-X", ours],
     ]) {
-      await this.#run([...command, ...change]).catch((error: unknown) => {
-        if (!(error instanceof KvorumError)) throw error; // it was gone already
-      });
+      await this.#run([...command, ...change]).catch(ignoreFailure);
     }
   }
 
@@ -97,15 +126,8 @@ export class KernelTables {
     await this.#run([`${this.family.program}-restore`, "-w", "--noflush"], { lines });
   }
 
-  async #run(
-    command: readonly string[],
-    { lines = [], keepBytes = maxRuleOutputBytes }: { readonly lines?: readonly string[]; readonly keepBytes?: number } = {},
-  ): Promise<string> {
-    const stdin = lines.length === 0 ? {} : { stdin: Buffer.from(`${lines.join("\n")}\n`) };
-    const { exitCode, output, timedOut } = await this.#processes.run({ command, timeoutMs: RULES_MS, keepBytes, ...stdin });
-    const text = output.kept.toString("utf8");
-    if (exitCode === 0) return text;
-    throw new KvorumError("unavailable", `${command[0]}: ${timedOut ? "it took too long" : text.trim().split("\n")[0]}`);
+  #run(command: readonly string[], options?: ToolOptions): Promise<string> {
+    return runTool(this.#processes, command, options);
   }
 }
 

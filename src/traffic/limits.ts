@@ -43,7 +43,11 @@ export const UDP_IDLE_MS = 60_000;
 export const maxUdpClients = 4_096;
 /** Datagrams of a new client that wait for its way to the task, which is open within a turn of the event loop. */
 export const maxUdpWaiting = 16;
-/** The kernel brings connections to a task unseen. One that gets none any more may go on answering for so long before it is stopped. */
+/** Pause between two looks at the kernel's connections while a task drains. */
+export const FLOWS_AGAIN_MS = 200;
+/** Of the list of open connections: some 200 bytes each, and by default the kernel tracks at most 262,144. */
+export const maxFlowListBytes = 64 * 1024 * 1024;
+/** Without `conntrack` the kernel's connections cannot be seen. A task that gets no new ones may go on answering for so long before it is stopped. */
 export const KERNEL_DRAIN_MS = 2_000;
 /** A change of the kernel's rules takes some ten milliseconds, or waits for another program that changes them. */
 export const RULES_MS = 10_000;

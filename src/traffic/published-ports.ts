@@ -4,7 +4,7 @@ import type { PortConfig, TrafficChanges, TrafficService } from "../model/index.
 import type { Clock, Logger, Metrics, Network, Random, TcpSockets } from "../platform/index.ts";
 import { Balancer } from "./balancer.ts";
 import type { KernelRoute } from "./kernel-rules.ts";
-import { isLocal, proxyProtocolOf } from "./labels.ts";
+import { drainMsOf, isLocal, proxyProtocolOf } from "./labels.ts";
 import { LISTEN_AGAIN_MS } from "./limits.ts";
 import { trafficMeters } from "./meters.ts";
 import type { Relays } from "./relays.ts";
@@ -31,6 +31,8 @@ interface Published {
   readonly key: string;
   readonly serviceId: string;
   readonly route: Route;
+  isLocal: boolean;
+  drainMs: number;
   port: AsyncDisposable | undefined;
   /** Why it is not open. */
   fault: string;
@@ -66,11 +68,14 @@ export class PublishedPorts implements AsyncDisposable {
       const wanted = new Set<string>();
       const local = isLocal(service.labels);
       for (const port of service.ports) {
-        const backends = backendsOf(service, port, local ? nodeId : undefined);
+        const backends = backendsOf(service, port, nodeId).filter(({ isHere }) => isHere || !local);
         if (port.Protocol === "sctp" || (local && backends.length === 0)) continue;
         const key = `${port.PublishedPort}/${port.Protocol ?? "tcp"}`;
         wanted.add(key);
-        const { route } = this.#publishedAs(key, service, port);
+        const published = this.#publishedAs(key, service, port);
+        published.isLocal = local;
+        published.drainMs = drainMsOf(service.labels);
+        const { route } = published;
         route.balancer.backends = backends;
         route.proxyProtocol = proxyProtocolOf(service.labels);
       }
@@ -82,12 +87,14 @@ export class PublishedPorts implements AsyncDisposable {
   }
 
   /** What of it the kernel can do: to tell a task who its client is, somebody has to speak. */
-  kernelRoutes(): readonly KernelRoute[] {
-    return [...this.#open.values()].flatMap(({ key, port, route }) => {
+  kernelRoutes(only: "all" | "local"): readonly KernelRoute[] {
+    const routes: KernelRoute[] = [];
+    for (const { key, port, route, isLocal, drainMs } of this.#open.values()) {
+      if ((only === "local" && !isLocal) || port === undefined || route.proxyProtocol !== undefined) continue;
       const [number, protocol] = key.split("/");
-      if (port === undefined || route.proxyProtocol !== undefined) return [];
-      return [{ protocol: protocol === "udp" ? "udp" : "tcp", port: Number(number), backends: route.balancer.backends }];
-    });
+      routes.push({ protocol: protocol === "udp" ? "udp" : "tcp", port: Number(number), backends: route.balancer.backends, isLocal, drainMs });
+    }
+    return routes;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -109,7 +116,7 @@ export class PublishedPorts implements AsyncDisposable {
     const known = this.#open.get(key);
     if (known?.serviceId === serviceId) return known;
     const route = { balancer: new Balancer(this.#with), meters: trafficMeters(this.#with.metrics, name), proxyProtocol: undefined };
-    const published: Published = { key, serviceId, route, port: undefined, fault: "", again: undefined, closed: false };
+    const published: Published = { key, serviceId, route, isLocal: false, drainMs: 0, port: undefined, fault: "", again: undefined, closed: false };
     if (known !== undefined) this.#close(known);
     this.#open.set(key, published);
     this.#try(published, port);

@@ -59,12 +59,11 @@ export class Table {
   }
 }
 
-/** The tasks behind a published port, where each listens for it; with `nodeId` only those of that node. */
-export function backendsOf({ tasks }: TrafficService, published: PortConfig, nodeId?: string): readonly Backend[] {
+/** The tasks behind a published port, where each listens for it, as seen from the node `nodeId`. */
+export function backendsOf({ tasks }: TrafficService, published: PortConfig, nodeId: string): readonly Backend[] {
   return tasks.flatMap((task) => {
-    if (nodeId !== undefined && task.nodeId !== nodeId) return [];
     const port = portOf(task, published);
-    return port === undefined ? [] : [{ taskId: task.id, host: task.host, port }];
+    return port === undefined ? [] : [{ taskId: task.id, host: task.host, port, isHere: task.nodeId === nodeId }];
   });
 }
 

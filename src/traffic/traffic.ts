@@ -1,9 +1,9 @@
 import { passBugs } from "../base/assert.ts";
 import { inBackground } from "../base/background.ts";
-import { KvorumError, messageOf } from "../base/errors.ts";
+import { messageOf } from "../base/errors.ts";
 import { type Clock, type Files, type Logger, type Metrics, type Network, type Processes, pause, type Random, type TcpSockets } from "../platform/index.ts";
-import { KernelPath } from "./kernel-path.ts";
 import { FOLLOW_BUSY_MS, FOLLOW_CLOSED_MS, FOLLOW_MS, FOLLOW_REST, FOLLOW_REST_MAX_MS, REMEMBER_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
+import { PathChoice, type TrafficPath } from "./path-choice.ts";
 import type { TrafficPort, VirtualAddresses } from "./ports.ts";
 import { PublishedPorts } from "./published-ports.ts";
 import { Relays } from "./relays.ts";
@@ -22,7 +22,6 @@ export interface TrafficOptions {
   readonly file: string;
   /** Addresses of this node on which ports are published: the first that can be had. */
   readonly hosts: readonly string[];
-  /** Who brings connections to tasks: the agent, or the kernel where it can. */
   readonly path: TrafficPath;
   readonly processes: Processes;
   /** Opens what connections are relayed by: `TcpSockets.open`. With `undefined`, Node's own sockets do. */
@@ -30,8 +29,6 @@ export interface TrafficOptions {
   /** Of containers on this node; `undefined`: they have none. */
   readonly virtualAddresses?: VirtualAddresses | undefined;
 }
-
-export type TrafficPath = "agent" | "kernel";
 
 /** Brings clients of published ports to the tasks of their services. */
 export class Traffic implements AsyncDisposable {
@@ -42,7 +39,7 @@ export class Traffic implements AsyncDisposable {
   readonly #sockets: Promise<TcpSockets | undefined>;
   readonly #saved: SavedTable;
   readonly #remembering: Disposable;
-  #kernel: Promise<KernelPath | undefined> | undefined;
+  readonly #choice: PathChoice;
   /** Of this node in the swarm. */
   #nodeId = "";
   /** Somebody has said where tasks are, or that there are none for this node. */
@@ -56,13 +53,15 @@ export class Traffic implements AsyncDisposable {
     this.#ports = new PublishedPorts({ ...options, relays: this.#relays, sockets: this.#sockets, onOpen });
     this.#saved = new SavedTable(options);
     const known = this.#saved.read();
-    if (options.path === "agent") inBackground(this.#clearKernel(known), this.#failed);
+    const hadRules = known.then((before) => before?.kernel === true);
+    this.#choice = new PathChoice({ ...options, hadRules, onChange: () => inBackground(this.#saveChoice(known), this.#failed) });
+    inBackground(this.#choice.takeOver(), this.#failed);
     this.#remembering = options.clock.after(REMEMBER_MS, () => inBackground(this.#remember(known), this.#failed));
   }
 
-  /** Who brings connections to tasks on this node. */
-  async path(): Promise<TrafficPath> {
-    return (await this.#openKernel()) === undefined ? "agent" : "kernel";
+  /** Who brings connections to tasks on this node, unless the labels of a service call for the other. */
+  path(): Promise<"agent" | "kernel"> {
+    return this.#choice.usual();
   }
 
   /** What containers of this node find under the names of services. */
@@ -91,7 +90,7 @@ export class Traffic implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#remembering[Symbol.dispose]();
     await this.#ports[Symbol.asyncDispose]();
-    await (await this.#kernel)?.[Symbol.asyncDispose]();
+    await this.#choice[Symbol.asyncDispose]();
     this.#relays.closeAll();
     (await this.#sockets)?.[Symbol.dispose]();
     await this.#saved.flush();
@@ -102,8 +101,7 @@ export class Traffic implements AsyncDisposable {
     let seen = "";
     for (let waitMs = RETRY_MIN_MS; !signal.aborted; ) {
       try {
-        const kernel = await this.#openKernel();
-        const busy = [...this.#relays.busy((taskId) => this.#table.has(taskId)), ...(kernel?.busy ?? [])];
+        const busy = [...this.#relays.busy((taskId) => this.#table.has(taskId)), ...this.#choice.busy];
         const { closed, opening } = this.#ports;
         const pauseMs = busy.length > 0 || opening ? FOLLOW_BUSY_MS : Object.keys(closed).length > 0 ? FOLLOW_CLOSED_MS : FOLLOW_MS;
         const told = await port.changes({ seen, busy, closed, partial: true, waitMs: pauseMs });
@@ -159,37 +157,19 @@ export class Traffic implements AsyncDisposable {
   }
 
   #known(): Known {
-    return { nodeId: this.#nodeId, kernel: this.#with.path === "kernel", services: this.#table.services };
+    return { nodeId: this.#nodeId, kernel: this.#choice.hasRules, services: this.#table.services };
   }
 
-  /** An agent that was killed has left its rules, and this one is to do without. */
-  async #clearKernel(reading: Promise<Known | undefined>): Promise<void> {
+  /** Written at once: if this agent is killed, the next one has to know that there are rules. */
+  async #saveChoice(reading: Promise<Known | undefined>): Promise<void> {
     const known = await reading;
-    if (known?.kernel !== true) return;
-    await KernelPath.clear(this.#with);
-    this.#saved.save(() => (this.#heard ? this.#known() : { ...known, kernel: false }));
+    this.#saved.save(() => (this.#heard || known === undefined ? this.#known() : { ...known, kernel: this.#choice.hasRules }));
+    await this.#saved.flush();
   }
 
   readonly #failed = (error: unknown): void => this.#with.logger.error("Cannot balance traffic", { error: messageOf(error) });
 
-  async #tellKernel(): Promise<void> {
-    await (await this.#openKernel())?.update(this.#ports.kernelRoutes());
-  }
-
-  #openKernel(): Promise<KernelPath | undefined> {
-    const { path, logger } = this.#with;
-    if (path === "agent") return Promise.resolve(undefined);
-    this.#kernel ??= KernelPath.open(this.#with).then(
-      (kernel) => {
-        logger.info("The kernel brings connections from published ports to tasks", { ip_versions: kernel.versions.join() });
-        return kernel;
-      },
-      (error: unknown) => {
-        if (!(error instanceof KvorumError)) throw error;
-        logger.warn("The agent brings connections from published ports to tasks: the kernel cannot", { reason: error.message });
-        return undefined;
-      },
-    );
-    return this.#kernel;
+  #tellKernel(): Promise<void> {
+    return this.#choice.update((only) => this.#ports.kernelRoutes(only));
   }
 }

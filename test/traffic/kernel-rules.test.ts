@@ -3,14 +3,16 @@ import { describe, it } from "node:test";
 import { type KernelRoute, kernelRules, portChains, portChainsIn } from "../../src/traffic/kernel-rules.ts";
 
 describe("kernelRules", () => {
-  const at = (host: string, port: number) => ({ taskId: `${host}:${port}`, host, port });
+  const at = (host: string, port: number) => ({ taskId: `${host}:${port}`, host, port, isHere: false });
+  const usual = { isLocal: false, drainMs: 0 };
   const web: KernelRoute = {
+    ...usual,
     protocol: "tcp",
     port: 8080,
     backends: [at("10.0.0.1", 49153), at("10.0.0.2", 49153), at("fd00::3", 49153), at("10.0.0.3", 49160)],
   };
-  const dns: KernelRoute = { protocol: "udp", port: 53, backends: [at("10.0.0.1", 20053)] };
-  const waiting: KernelRoute = { protocol: "tcp", port: 9000, backends: [] };
+  const dns: KernelRoute = { ...usual, protocol: "udp", port: 53, backends: [at("10.0.0.1", 20053)] };
+  const waiting: KernelRoute = { ...usual, protocol: "tcp", port: 9000, backends: [] };
   const chains = portChains([web, dns, waiting], 4);
 
   it("gives each task its turn, and leaves ports without one to the agent", () => {
@@ -26,7 +28,7 @@ describe("kernelRules", () => {
     );
     assert(lines.includes("-A KVORUM-PUBLISH -p udp --dport 53 -j KVORUM-PORT-udp-53"));
     assert(!lines.some((line) => line.includes("9000")));
-    assert.equal(lines.filter((line) => line === "COMMIT").length, 2);
+    assert.equal(lines.filter((line) => line === "COMMIT").length, 3);
     assert(kernelRules(new Map(), portChains([web], 6), 6).includes("-A KVORUM-PORT-tcp-8080 -p tcp -j DNAT --to-destination [fd00::3]:49153"));
   });
 
@@ -35,7 +37,7 @@ describe("kernelRules", () => {
     assert.deepEqual(kernelRules(chains, portChains([web, { ...dns, backends: [at("10.0.0.9", 53)] }], 4), 4), [
       "*nat",
       ":KVORUM-PORT-udp-53 - [0:0]",
-      "-A KVORUM-PORT-udp-53 -j MARK --set-xmark 0x4b560000/0xffff0000",
+      "-A KVORUM-PORT-udp-53 -j CONNMARK --set-xmark 0x4b560000/0xffff0000",
       "-A KVORUM-PORT-udp-53 -p udp -j DNAT --to-destination 10.0.0.9:53",
       "COMMIT",
     ]);

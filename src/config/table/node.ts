@@ -62,9 +62,9 @@ export const ENGINE: readonly SettingEntry[] = [
   }),
   text(
     "publish_path",
-    "Who brings connections from published ports to tasks: `agent`, or `kernel` where it can. See [services](orchestrator.md#published-ports).",
+    "Who brings connections from published ports to tasks: `agent`, `kernel` where it can, or `auto`, which chooses for each port. See [services](orchestrator.md#published-ports).",
     {
-      default: "agent",
+      default: "auto",
       own: true,
     },
   ),

@@ -20,5 +20,7 @@ export const TUNNEL_KEEPALIVE_S = 25;
 /** How long a WireGuard process may take to begin, milliseconds, and how often it is looked for. */
 export const TUNNEL_START_MS = 10_000;
 export const TUNNEL_LOOK_MS = 50;
+/** How often a node with a tunnel checks that it is still there, milliseconds: a WireGuard process can be killed. */
+export const TUNNEL_CHECK_MS = 5_000;
 /** Pause before rules are written again that the kernel did not take, milliseconds. */
 export const RULES_AGAIN_MS = 10_000;

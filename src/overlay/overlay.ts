@@ -1,3 +1,4 @@
+import { passBugs } from "../base/assert.ts";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import type { Scope } from "../base/scope.ts";
 import type { NetworkRow, NodeNetworks, ProgrammedNetwork, Read } from "../model/index.ts";
@@ -6,7 +7,7 @@ import { Devices } from "./devices.ts";
 import { type EngineNetwork, type EngineSettings, isEncrypted, settingsOf } from "./engine-network.ts";
 import { Kernel } from "./kernel.ts";
 import { KnownNetworks } from "./known-networks.ts";
-import { RETRY_MAX_MS, RETRY_MIN_MS, TUNNEL_BYTES, USUAL_MTU, VXLAN_BYTES } from "./limits.ts";
+import { RETRY_MAX_MS, RETRY_MIN_MS, TUNNEL_BYTES, TUNNEL_CHECK_MS, USUAL_MTU, VXLAN_BYTES } from "./limits.ts";
 import { DRIVER, NAMESPACE } from "./names.ts";
 import { type AddressCluster, OwnAddresses } from "./own-addresses.ts";
 import { addressDriver } from "./plugin/address-driver.ts";
@@ -122,6 +123,12 @@ export class Overlay {
     this.#address = source.address;
     this.#source = source;
     scope.spawn("overlay networks", (signal) => this.#follow(source, signal));
+    scope.spawn("overlay tunnel", (signal) => this.#keepTunnel(signal));
+  }
+
+  /** Whether a container of this node is on one of the networks. */
+  get hasContainers(): boolean {
+    return this.#networksHere().length > 0;
   }
 
   /** What the engine is told to make a network. Rejects with `unavailable` for an encrypted one where nothing can encrypt. */
@@ -173,6 +180,19 @@ export class Overlay {
   async #openTunnel(): Promise<void> {
     // Next to the port of packets that are not encrypted.
     await this.#tunnel.open({ address: this.#address, port: this.#port + 1, mtu: (await this.#mtu()) - TUNNEL_BYTES[this.#version] });
+  }
+
+  async #keepTunnel(signal: AbortSignal): Promise<void> {
+    const { platform, logger } = this.#with;
+    while (!signal.aborted) {
+      try {
+        if (await this.#tunnel.repair()) logger.warn("The tunnel of encrypted networks had gone and was started again");
+      } catch (error) {
+        passBugs(error);
+        logger.error("Cannot start the tunnel of encrypted networks again", { error: messageOf(error) });
+      }
+      await pause(platform.clock, TUNNEL_CHECK_MS, signal);
+    }
   }
 
   async #follow(source: OverlaySource, signal: AbortSignal): Promise<void> {
@@ -241,8 +261,8 @@ export class Overlay {
 
   #networksHere(): readonly NetworkHere[] {
     return this.#known.all().flatMap(({ id, vxlanId, gateways }) => {
-      const gateway = gateways.find((one) => !one.includes(":"))?.split("/")[0];
-      return gateway === undefined || !this.#devices.has(vxlanId) ? [] : [{ id, vxlanId, gateway }];
+      const own = gateways.filter((one) => !one.includes(":"));
+      return own.length === 0 || !this.#devices.has(vxlanId) ? [] : [{ id, vxlanId, gateways: own }];
     });
   }
 }

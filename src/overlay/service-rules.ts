@@ -6,8 +6,8 @@ export interface NetworkHere {
   /** In the cluster. */
   readonly id: string;
   readonly vxlanId: number;
-  /** This node's own IPv4 address there. */
-  readonly gateway: string;
+  /** This node's own IPv4 address in each subnet, with its prefix length. */
+  readonly gateways: readonly string[];
 }
 
 /** Rules of iptables by their chains, as `iptables-save` writes them, without the name of the chain. */
@@ -74,19 +74,32 @@ export function rulesOf(addresses: Iterable<VirtualAddress>, { networks, nodeId,
   const nat = new Map<string, readonly string[]>();
   const zones: string[] = [];
   const self = new Set<string>();
-  const calls: string[] = [];
+  const calls = [...networks.values()].flatMap(resolverRules);
   const known = new Map((before.raw.get(UDP) ?? []).map((rule) => [rule.split(" ")[1], Number(targetOf(rule))]));
   for (const { networkId, address, tasks, rules } of addresses) {
     const network = networks.get(networkId);
     if (network === undefined) continue;
+    const gateway = withoutPrefix(network.gateways[0] ?? "");
     calls.push(`-d ${address}/32 -j ${chainOf(address)}`);
     nat.set(chainOf(address), rules);
-    for (const task of tasks) if (task.nodeId === nodeId) self.add(`-s ${task.address}/32 -d ${task.address}/32 -j SNAT --to-source ${network.gateway}`);
+    for (const task of tasks) if (task.nodeId === nodeId) self.add(`-s ${task.address}/32 -d ${task.address}/32 -j SNAT --to-source ${gateway}`);
     const zone = zoneOf(known.get(`${address}/32`) ?? 0, before.nat.get(chainOf(address)) ?? [], rules);
     if (zone > 0) zones.push(`-d ${address}/32 -p udp -j CT --zone-orig ${zone}`);
   }
   nat.set(SERVICES, calls).set(SELF, [...self]);
   return { nat, raw: new Map([[UDP, zones]]) };
+}
+
+/**
+ * The resolver's answer leaves from the gateway of the container's own subnet, and a container that has asked another gateway would drop it. So questions are led to
+ * that one, and the kernel puts the address that was asked back into the answer.
+ */
+function resolverRules({ gateways }: NetworkHere): readonly string[] {
+  return gateways.flatMap((own) =>
+    gateways
+      .filter((other) => other !== own)
+      .map((other) => `-s ${own} -d ${withoutPrefix(other)}/32 -p udp -m udp --dport 53 -j DNAT --to-destination ${withoutPrefix(own)}`),
+  );
 }
 
 /** Input of `iptables-restore --noflush`, which takes each table from one state to the next in one step. */

@@ -69,6 +69,15 @@ export class Tunnel {
     return this.#turns.run(() => this.#open(place));
   }
 
+  /** Makes an open tunnel again if it has gone, with the same key and peers, so that no server is needed. Resolves with whether it had gone. */
+  repair(): Promise<boolean> {
+    return this.#turns.run(async () => {
+      if (this.#place === undefined || (await this.#isThere())) return false;
+      await this.#open(this.#place);
+      return true;
+    });
+  }
+
   /** Those with whom packets are exchanged; nobody else is heard. */
   setPeers(peers: readonly TunnelPeer[]): Promise<void> {
     return this.#turns.run(async () => {
@@ -95,7 +104,6 @@ export class Tunnel {
     const isThere = await this.#isThere();
     if (this.#place !== undefined && isThere) return;
     // One of the kernel stays; a process may have ended.
-    this.#peers = [];
     const { address, mtu } = place;
     await this.check();
     if (!isThere) {
@@ -108,6 +116,7 @@ export class Tunnel {
       await this.#kernel.run("ip", "-n", TUNNEL_NAMESPACE, "link", "set", TUNNEL, "mtu", String(mtu), "up");
       await this.#kernel.run("ip", "-n", TUNNEL_NAMESPACE, family, "route", "replace", "default", "dev", TUNNEL);
     }
+    if (this.#place !== undefined) return this.#configure(this.#place, this.#peers);
     const known = (await this.#kernel.run("ip", "netns", "exec", TUNNEL_NAMESPACE, "wg", "show", TUNNEL, "private-key")).trim();
     await this.#useKey(known === "(none)" || known === "" ? await this.#newKey() : known);
     this.#place = place;

@@ -1,27 +1,36 @@
 import { passBugs } from "../base/assert.ts";
+import { inBackground } from "../base/background.ts";
 import { messageOf } from "../base/errors.ts";
 import { Scope } from "../base/scope.ts";
 import type { Logger } from "../platform/index.ts";
 import type { AssignedWork } from "./assigned-work.ts";
+import { openContainerNames } from "./container-names.ts";
 import { runTasks, type TaskRunner, type TaskRunnerOptions } from "./task-runner.ts";
+
+type NodeTasksOptions = Omit<TaskRunnerOptions, "nodeId" | "work" | "nameServers">;
 
 /** The tasks of this node during one life of its agent, which may become another node meanwhile. They live on when it is disposed. */
 export class NodeTasks implements AsyncDisposable {
-  readonly #options: Omit<TaskRunnerOptions, "nodeId" | "work">;
+  readonly #options: NodeTasksOptions;
   readonly #logger: Logger;
+  readonly #namesScope = new Scope();
+  #nameServers: TaskRunnerOptions["nameServers"] | undefined;
   #scope = new Scope();
   #runner: Promise<TaskRunner | undefined> = Promise.resolve(undefined);
 
-  constructor(options: Omit<TaskRunnerOptions, "nodeId" | "work">) {
+  constructor(options: NodeTasksOptions) {
     this.#options = options;
     this.#logger = options.logger;
+    // Containers that outlived the last agent need their names before any server answers.
+    if (options.overlay?.hasContainers === true)
+      inBackground(this.#answerNames(), (error) => this.#logger.error("Cannot answer containers", { error: messageOf(error) }));
   }
 
   /** Runs what the cluster gives to this node from now on. */
   runAs(nodeId: string, work: AssignedWork): void {
     const before = this.#scope;
     this.#scope = new Scope((name, error) => this.#logger.error("Task failed", { task: name, error: messageOf(error) }));
-    this.#runner = this.#start(before, this.#scope, { ...this.#options, nodeId, work });
+    this.#runner = this.#start(before, this.#scope, { ...this.#options, nodeId, work, nameServers: this.#answerNames() });
   }
 
   /** Resolves when the cluster knows what this node is and what it has. */
@@ -39,8 +48,20 @@ export class NodeTasks implements AsyncDisposable {
     await (await this.#runner)?.end();
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.#scope[Symbol.asyncDispose]();
+  async [Symbol.asyncDispose](): Promise<void> {
+    try {
+      await this.#scope[Symbol.asyncDispose]();
+    } finally {
+      await Promise.allSettled([this.#nameServers]);
+      await this.#namesScope[Symbol.asyncDispose]();
+    }
+  }
+
+  #answerNames(): TaskRunnerOptions["nameServers"] {
+    const { overlay, traffic } = this.#options;
+    if (overlay === undefined) return Promise.resolve(undefined);
+    this.#nameServers ??= openContainerNames(this.#namesScope, { ...this.#options, overlay, names: traffic.names });
+    return this.#nameServers;
   }
 
   /** `undefined`: they cannot run, and the log says why. */

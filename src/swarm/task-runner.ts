@@ -10,7 +10,6 @@ import { type Logger, pause, type RealPlatform } from "../platform/index.ts";
 import { startRunner } from "../runner/index.ts";
 import type { Traffic, TrafficPath } from "../traffic/index.ts";
 import type { AssignedWork } from "./assigned-work.ts";
-import { openContainerNames } from "./container-names.ts";
 import { HAND_OVER_LOOK_MS, HAND_OVER_MS } from "./limits.ts";
 import { LogSender } from "./log-sender.ts";
 import { networks, report } from "./node-calls.ts";
@@ -28,6 +27,8 @@ export interface TaskRunnerOptions {
   readonly engine: string | undefined;
   readonly overlay: Overlay | undefined;
   readonly traffic: Traffic;
+  /** Resolves when containers are answered, with the servers for names outside the cluster; with `undefined` when they cannot be answered. */
+  readonly nameServers: Promise<readonly string[] | undefined>;
 }
 
 /** Where the agent was started. */
@@ -70,7 +71,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     detach: async (networkId, address) => backend.call("Swarm.Detach", { nodeId, networkId, address, options: WRITE }),
     publish: (tunnelKey) => report(backend, { nodeId, statuses: [], tunnelKey }),
   });
-  const nameServers = overlay === undefined ? undefined : await openContainerNames(scope, { agent, overlay, names: traffic.names, platform, logger });
+  const nameServers = await options.nameServers;
   let compared = false;
   let ending = false;
   let isDescribed = (): void => undefined;

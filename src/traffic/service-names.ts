@@ -20,6 +20,8 @@ export class ServiceNames {
   #clients: ReadonlyMap<string, readonly string[]> = new Map();
   /** Containers that are no tasks, by each of their names; addresses with prefix lengths. */
   #attached: ReadonlyMap<string, readonly { readonly networkId: string; readonly address: string }[]> = new Map();
+  /** The network and address of each of those, also before it has names. */
+  #attachedAddresses: readonly (readonly [string, string])[] = [];
   /** An address on each network, with its prefix length. */
   readonly #subnets = new Map<string, string>();
 
@@ -60,6 +62,7 @@ export class ServiceNames {
       }
     }
     this.#attached = attached;
+    this.#attachedAddresses = networks.flatMap(({ id, containers = [] }) => containers.map(({ address }) => [id, address] as const));
   }
 
   clear(): void {
@@ -101,8 +104,7 @@ export class ServiceNames {
   /** For containers that are no tasks: the networks whose subnets their address is in. */
   #networksAround(address: string): readonly string[] {
     if (!isIPv4(address)) return [];
-    const attached = [...this.#attached.values()].flat().map(({ networkId, address: other }) => [networkId, other] as const);
-    return [...this.#subnets, ...attached].filter(([, other]) => isInSubnet(address, other)).map(([networkId]) => networkId);
+    return [...this.#subnets, ...this.#attachedAddresses].filter(([, other]) => isInSubnet(address, other)).map(([networkId]) => networkId);
   }
 }
 

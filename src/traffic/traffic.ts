@@ -149,6 +149,7 @@ export class Traffic implements AsyncDisposable {
     await this.#with.virtualAddresses?.update(changes, known.nodeId);
     if (this.#heard) return;
     this.#table.take(changes);
+    this.names.clients = known.services.flatMap(({ tasks }) => tasks.filter(({ nodeId }) => nodeId === known.nodeId));
     this.#ports.update(changes, known.nodeId);
   }
 

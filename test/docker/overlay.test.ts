@@ -99,7 +99,7 @@ describe("overlay networks of real hosts", { timeout: 200_000 }, () => {
   });
 
   real("let containers that are no tasks be found by their names from other hosts", async () => {
-    await on(1).docker("network", "create", "-d", "overlay", "--attachable", "--subnet", "10.10.3.0/24", "open");
+    await on(1).docker("network", "create", "-d", "overlay", "--attachable", "--subnet", "10.10.3.0/24", "--subnet", "10.10.4.0/24", "open");
     for (const number of [1, 2] as const)
       await until("the network is there", async () => /^open$/m.test(await on(number).engine("network", "ls", "--format", "{{.Name}}")));
     const run = (number: 1 | 2, name: string): Promise<string> =>
@@ -110,6 +110,8 @@ describe("overlay networks of real hosts", { timeout: 200_000 }, () => {
       return said.includes("1 packets received");
     };
     await until("they reach each other", async () => (await reaches(1, "one", "two")) && (await reaches(2, "two", "one-alias")));
+    for (const gateway of ["10.10.3.1", "10.10.4.1"])
+      assert.match(await on(1).engine("exec", "one", "nslookup", "-type=a", "two", gateway), /^Name:\s+two$/m, "the gateway of each subnet answers");
     await on(2).engine("rename", "two", "three");
     await until("the new name holds", async () => (await reaches(1, "one", "three")) && !(await reaches(1, "one", "two")));
     await on(2).engine("restart", "-t", "0", "three");
@@ -130,6 +132,17 @@ describe("overlay networks of real hosts", { timeout: 200_000 }, () => {
     await create("late", "plain", "hidden");
     assert.deepEqual(await pings, Array(2).fill("40 packets transmitted, 40 packets received"));
     for (const name of ["plain", "hidden"]) await until("both are reached by name", async () => (await answering("late", `late-${name}`)) === 2);
+  });
+
+  real("get their tunnel back, and answer names after an agent restarts, while there is no leader", async () => {
+    await on(1).stopAgent();
+    await on(2).command("ip", "-n", "kvorum-tunnel", "link", "del", "kvwg");
+    await on(1).command("iptables", "-w", "-A", "INPUT", "-s", on(2).address, "-p", "tcp", "-j", "REJECT", "--reject-with", "tcp-reset");
+    await on(1).startAgent();
+    await until("the tunnel is back", async () => (await on(2).command("ip", "netns", "exec", "kvorum-tunnel", "wg", "show", "all", "peers")) !== "");
+    await until("both are reached by name", async () => (await answering("web", "web-hidden")) === 2);
+    await on(1).command("iptables", "-w", "-F", "INPUT");
+    await until("there is a leader", async () => (await on(1).docker("node", "ls")).includes("Leader"));
   });
 
   real("leave nothing behind", async () => {

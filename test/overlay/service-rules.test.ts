@@ -4,7 +4,7 @@ import type { TrafficService } from "../../src/model/index.ts";
 import { chainsIn, changesOf, rulesOf, type ServiceRules, virtualAddressesOf } from "../../src/overlay/service-rules.ts";
 
 const NOTHING: ServiceRules = { nat: new Map(), raw: new Map() };
-const NETWORKS = new Map([["net", { id: "net", vxlanId: 7, gateway: "10.0.0.1" }]]);
+const NETWORKS = new Map([["net", { id: "net", vxlanId: 7, gateways: ["10.0.0.1/24"] }]]);
 
 /** On a network that is here and on one that is not; its first task is on this node. */
 function service(...tasks: readonly string[]): TrafficService {

@@ -94,7 +94,7 @@ describe("virtual addresses in the kernel", { timeout: 60_000 }, () => {
     };
     const kernel = new Kernel(there);
     const devices = new Devices(kernel, host.pid);
-    const networks = () => (devices.has(NETWORK.vxlanId) ? [{ id: NETWORK.id, vxlanId: NETWORK.vxlanId, gateway: "10.0.0.1" }] : []);
+    const networks = () => (devices.has(NETWORK.vxlanId) ? [{ id: NETWORK.id, vxlanId: NETWORK.vxlanId, gateways: ["10.0.0.1/24"] }] : []);
     const addresses = new VirtualAddresses({ kernel, devices, clock, logger: log.logger, turn: 0, networks });
     await devices.takeOver();
     await addresses.open();

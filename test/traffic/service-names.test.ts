@@ -79,6 +79,7 @@ describe("ServiceNames", () => {
         containers: [
           { nodeId: "n2", address: "10.1.0.5/24", names: ["Guest", "visitor"] },
           { nodeId: "n2", address: "10.1.0.6/24" },
+          { nodeId: "n1", address: "10.9.0.2/24" },
         ],
       },
       { id: "back", containers: [{ nodeId: "n3", address: "10.2.0.5/24", names: ["guest"] }] },
@@ -89,6 +90,7 @@ describe("ServiceNames", () => {
       ["guest", "10.1.0.9", ["10.1.0.5", "10.2.0.5"]],
       ["VISITOR", "10.1.0.9", ["10.1.0.5", "10.1.0.3"]],
       ["guest", "10.2.0.77", ["10.2.0.5"]], // no task either
+      ["web", "10.9.0.2", ["10.1.0.3"]], // alone in another subnet of the network
       ["guest", "10.3.0.9", undefined],
       ["tasks.guest", "10.1.0.9", undefined],
     ];

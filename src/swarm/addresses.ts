@@ -26,11 +26,13 @@ export function managerAddresses({ listen, advertise, own, interfaces }: Address
   const [listenHost, listenPort] = split(listen, MANAGER_PORT);
   const listenIp = addressOf(listenHost, interfaces);
   if (listenIp === undefined) throw new Refusal(400, "listen address must be an IP address or network interface (with optional port number)");
-  if (advertise === "") return { listen: joined(listenIp, listenPort), advertise: joined(isAny(listenIp) ? own : listenIp, listenPort) };
+  // The docker command sends 0.0.0.0 by default, which to Docker means all addresses of both versions of IP.
+  const listenFor = (advertised: string): string => joined(isAny(listenIp) && isIP(advertised) === 6 ? "::" : listenIp, listenPort);
+  if (advertise === "") return { listen: listenFor(own), advertise: joined(isAny(listenIp) ? own : listenIp, listenPort) };
   const [host, port] = split(advertise, listenPort);
   const ip = addressOf(host, interfaces);
   if (ip === undefined || isAny(ip)) throw new Refusal(400, "advertise address must be a non-zero IP address or network interface (with optional port number)");
-  return { listen: joined(listenIp, listenPort), advertise: joined(ip, port) };
+  return { listen: listenFor(ip), advertise: joined(ip, port) };
 }
 
 const LISTEN_FAULTS: Readonly<Record<string, string>> = {

@@ -1,10 +1,10 @@
-// A process of the benchmark of published ports: `serve HOST` answers every request, and sends without end at the next port; `publish HOST SERVER` is a node with
-// published ports that lead there; `know HOST` is one that learns of 10,000 tasks, and tells what that costs.
+// A process of the benchmark of published ports: `serve HOST` answers every request, and sends without end at the next port; `agent HOST SERVER` and
+// `kernel HOST SERVER` are nodes whose published ports lead there by that path; `know HOST` is one that learns of 10,000 tasks, and tells what that costs.
 import { createServer } from "node:net";
 import { Scope } from "../../src/base/scope.ts";
 import type { TrafficChanges, TrafficService } from "../../src/model/index.ts";
 import { realPlatform, TcpSockets } from "../../src/platform/index.ts";
-import { Traffic } from "../../src/traffic/index.ts";
+import { Traffic, type TrafficPath } from "../../src/traffic/index.ts";
 import { until } from "../../test/support/until.ts";
 
 const PORT = 8500;
@@ -25,7 +25,8 @@ export interface Knowing {
 }
 
 if (kind === "serve") serve();
-else if (kind === "publish") await node(host).tell({ whole: true, services: [serviceAt(PORT, [server]), serviceAt(BULK_PORT, [server])], removed: [] });
+else if (kind === "agent" || kind === "kernel")
+  await node(host, kind).tell({ whole: true, services: [serviceAt(PORT, [server]), serviceAt(BULK_PORT, [server])], removed: [] });
 else process.send?.(await know());
 
 function serve(): void {
@@ -44,13 +45,13 @@ function serve(): void {
 }
 
 /** A node, and the leader that it follows. */
-function node(address: string): { tell(changes: Omit<TrafficChanges, "seen">): Promise<void>; opened(): number } {
+function node(address: string, path: TrafficPath): { tell(changes: Omit<TrafficChanges, "seen">): Promise<void>; opened(): number } {
   let opened = 0;
   const write = (line: string): void => {
     if (line.includes("Opened a published port")) opened += 1;
   };
   const platform = realPlatform(new Scope(), { log: { level: "info", write } });
-  const traffic = new Traffic({ ...platform, logger: platform.log.logger, file: "", hosts: [address], path: "agent", openSockets: TcpSockets.open });
+  const traffic = new Traffic({ ...platform, logger: platform.log.logger, file: "", hosts: [address], path, openSockets: TcpSockets.open });
   let version = 0;
   let answer: (changes: TrafficChanges) => void = () => undefined;
   let asked: () => void = () => undefined;
@@ -85,7 +86,7 @@ function serviceAt(port: number, hosts: readonly string[]): TrafficService {
 }
 
 async function know(): Promise<Knowing> {
-  const { tell, opened } = node(host);
+  const { tell, opened } = node(host, "auto");
   const hosts = (first: number): readonly string[] => Array.from({ length: TASKS }, (_, at) => `10.0.${first % 250}.${at + 1}`);
   const before = memory();
   const begun = performance.now();

@@ -1,0 +1,93 @@
+import { execFileSync } from "node:child_process";
+import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import type { Scope } from "../../src/base/scope.ts";
+import { freeLoopback } from "../../test/support/addresses.ts";
+import { missingForNetworks, Network } from "../../test/support/network.ts";
+import { RunningProgram, removeFolder, scratchFolder } from "../../test/support/processes.ts";
+import { until } from "../../test/support/until.ts";
+
+/** Where the load generator asks. */
+export const PORT = 8500;
+export const BULK_PORT = 8501;
+export const PARTS = fileURLToPath(new URL("./traffic-parts.ts", import.meta.url));
+/** As the agent runs. */
+export const NODE_OPTIONS = ["--max-semi-space-size=4", "--no-parallel-scavenge", "--import", "tsx"];
+const HAPROXY = "/usr/sbin/haproxy";
+const HOSTS = 5;
+
+/** One way from the client to the web server. */
+export interface Way {
+  readonly name: string;
+  readonly host: string;
+  /** The process that relays, if any. */
+  readonly between?: RunningProgram;
+  /** The way that this one should be as quick as. */
+  readonly yardstick?: Way | undefined;
+}
+
+interface Host {
+  readonly address: string;
+  readonly namespace?: string;
+}
+
+/** Starts the web server and the ways to it, the direct one first. Each has a host of its own: a network namespace, or a loopback address where none can be made. */
+export async function startWays(scope: Scope): Promise<readonly Way[]> {
+  const folder = scratchFolder("traffic");
+  scope.defer(() => removeFolder(folder));
+  const missing = missingForNetworks();
+  const [server, agent, proxy, kernel, bare] = missing === undefined ? scope.use(new Network(HOSTS)).hosts : await loopbackHosts();
+  if (!server || !agent || !proxy || !kernel || !bare) throw new Error(`${HOSTS} hosts were asked for`);
+  const start = ({ address, ...place }: Host, command: string, args: readonly string[]): RunningProgram => {
+    const program = new RunningProgram({ command, args, logFile: join(folder, address), ...place });
+    scope.defer(() => program.kill());
+    return program;
+  };
+  const part = (host: Host, kind: string) => start(host, process.execPath, [...NODE_OPTIONS, PARTS, kind, host.address, server.address]);
+
+  part(server, "serve");
+  const ways: Way[] = [{ name: "directly", host: server.address }];
+  if (existsSync(HAPROXY)) {
+    const file = join(folder, "haproxy.cfg");
+    writeFileSync(file, haproxyConfig(proxy.address, server));
+    ways.push({ name: "through HAProxy", host: proxy.address, between: start(proxy, HAPROXY, ["-db", "-f", file]) });
+  } else console.error("HAProxy is not measured: it is not installed");
+  ways.push({ name: "through the agent", host: agent.address, between: part(agent, "agent"), yardstick: ways[1] });
+  if (missing !== undefined) {
+    console.error(`The kernel's path is not measured: it needs ${missing}`);
+    return ways;
+  }
+
+  // By default only loopback connections reuse ports in TIME_WAIT, and a proxy would spend its time searching for a free one.
+  for (const host of [agent, proxy]) runOn(host, "echo 1 > /proc/sys/net/ipv4/tcp_tw_reuse");
+  for (const host of [kernel, bare]) runOn(host, "echo 1 > /proc/sys/net/ipv4/ip_forward");
+  runOn(bare, `iptables -w -t nat -A PREROUTING -p tcp --dport ${PORT}:${BULK_PORT} -j DNAT --to-destination ${server.address}`);
+  runOn(bare, "iptables -w -t nat -A POSTROUTING -j MASQUERADE");
+  part(kernel, "kernel");
+  await until("the kernel has its rules", () => runOn(kernel, "iptables-save").match(/-j KVORUM-(PORT-|RETRY)/g)?.length === 3);
+  const yardstick = { name: "through bare iptables rules", host: bare.address };
+  return [...ways, yardstick, { name: "through the kernel's path", host: kernel.address, yardstick }];
+}
+
+async function loopbackHosts(): Promise<readonly Host[]> {
+  const net = await freeLoopback();
+  return Array.from({ length: HOSTS }, (_, at) => ({ address: `${net}.${at + 1}` }));
+}
+
+function runOn({ namespace }: Host, script: string): string {
+  return execFileSync("nsenter", [`--net=/run/netns/${namespace}`, "sh", "-c", script], { encoding: "utf8" });
+}
+
+function haproxyConfig(address: string, server: Host): string {
+  const listen = (port: number): string => `listen port${port}
+  bind ${address}:${port}
+  server one ${server.address}:${port}
+`;
+  return `defaults
+  mode tcp
+  timeout connect 5s
+  timeout client 1m
+  timeout server 1m
+${listen(PORT)}${listen(BULK_PORT)}`;
+}

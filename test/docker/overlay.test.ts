@@ -29,6 +29,8 @@ describe("overlay networks of real hosts", { timeout: 200_000 }, () => {
     await busyboxArchive(image);
     await Promise.all(hosts.map((host) => host.start()));
     await Promise.all(hosts.slice(0, 2).map((host) => host.engine("import", "-c", 'CMD ["sh"]', image, "busybox:1")));
+    // Questions for unknown names fail at once, and stay on the host.
+    for (const host of hosts) await host.command("iptables", "-w", "-A", "FORWARD", "-p", "udp", "--dport", "53", "-j", "REJECT");
     await on(3).docker("swarm", "init", "--listen-addr", on(3).address);
     const token = await on(3).docker("swarm", "join-token", "-q", "manager");
     for (const number of [1, 2] as const)

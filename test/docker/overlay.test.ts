@@ -29,7 +29,7 @@ describe("overlay networks of real hosts", { timeout: 200_000 }, () => {
     await busyboxArchive(image);
     await Promise.all(hosts.map((host) => host.start()));
     await Promise.all(hosts.slice(0, 2).map((host) => host.engine("import", "-c", 'CMD ["sh"]', image, "busybox:1")));
-    // Questions for unknown names fail at once, and stay on the host.
+    // Questions for unknown names stay on the host.
     for (const host of hosts) await host.command("iptables", "-w", "-A", "FORWARD", "-p", "udp", "--dport", "53", "-j", "REJECT");
     await on(3).docker("swarm", "init", "--listen-addr", on(3).address);
     const token = await on(3).docker("swarm", "join-token", "-q", "manager");
@@ -108,7 +108,7 @@ describe("overlay networks of real hosts", { timeout: 200_000 }, () => {
       on(number).docker("run", "-d", "--network", "open", "--network-alias", `${name}-alias`, "--name", name, "busybox:1", "sleep", "1000");
     await Promise.all([run(1, "one"), run(2, "two")]);
     const reaches = async (number: 1 | 2, from: string, to: string): Promise<boolean> => {
-      const said = await on(number).engine("exec", from, "sh", "-c", `ping -c 1 -W 1 ${to}; true`);
+      const said = await on(number).engine("exec", from, "sh", "-c", `timeout 2 ping -c 1 -W 1 ${to}; true`);
       return said.includes("1 packets received");
     };
     await until("they reach each other", async () => (await reaches(1, "one", "two")) && (await reaches(2, "two", "one-alias")));

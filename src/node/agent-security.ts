@@ -4,7 +4,7 @@ import type { RuntimeConfig } from "../config/index.ts";
 import { type Files, TlsContext, type TlsContextOptions } from "../platform/index.ts";
 import type { Rpc, RpcSecurity } from "../rpc/index.ts";
 import { authoritiesOf, certificateOf as certificateFilesOf } from "./https.ts";
-import { certificateGraceMs } from "./limits.ts";
+import { swarmGraceMs } from "./certificate-expiry.ts";
 
 /** Certificates of a swarm's nodes are for names below this, whatever `domain` their agents answer DNS for. */
 export const SWARM_DOMAIN = "swarm";
@@ -25,7 +25,7 @@ interface Plan extends Omit<RpcSecurity, "context"> {
   readonly minVersion: TlsContextOptions["minVersion"];
   readonly ciphers: string;
   readonly preferOurCiphers: boolean;
-  readonly graceMs: number;
+  readonly hasGrace: boolean;
 }
 
 /**
@@ -121,7 +121,7 @@ async function planOf({ config, files, identity, clusterAuthorities = [] }: Sour
   const given = identity === undefined ? undefined : { cert: identity.certificate, key: identity.key };
   if (identity !== undefined && !autoEncrypt && !verifyIncoming && !verifyOutgoing) {
     const everything = { verifyIncoming: true, verifyOutgoing: true, verifyServerHostname: true, givesCertificates: false };
-    return { ...common, ...everything, domain: SWARM_DOMAIN, authorities: identity.authorities, own: given, graceMs: certificateGraceMs };
+    return { ...common, ...everything, domain: SWARM_DOMAIN, authorities: identity.authorities, own: given, hasGrace: true };
   }
   const configured = (await authoritiesOf(tls, files)).map(String);
   const fromFiles = await certificateFilesOf(tls, files);
@@ -129,7 +129,7 @@ async function planOf({ config, files, identity, clusterAuthorities = [] }: Sour
   check(config, { authorities: configured.length, own: own !== undefined });
   const authorities = [...configured, ...(autoEncrypt ? (identity?.authorities ?? []) : []), ...(givesCertificates ? clusterAuthorities : [])];
   const rules = { verifyIncoming, verifyOutgoing: verifyOutgoing || autoEncrypt, verifyServerHostname, givesCertificates };
-  return { ...common, ...rules, authorities: [...new Set(authorities)], own, graceMs: 0 };
+  return { ...common, ...rules, authorities: [...new Set(authorities)], own, hasGrace: false };
 }
 
 /** Throws `config`. */
@@ -145,8 +145,8 @@ function check({ tls, server }: TlsConfig, has: { readonly authorities: number; 
     fail("VerifyIncoming requires either a Cert and Key pair in the configuration file, or auto_encrypt/auto_config be enabled");
 }
 
-function securityOf({ authorities, own, minVersion, ciphers, preferOurCiphers, graceMs, ...rules }: Plan): RpcSecurity {
+function securityOf({ authorities, own, minVersion, ciphers, preferOurCiphers, hasGrace, ...rules }: Plan): RpcSecurity {
   if (authorities.length === 0 && own === undefined) return { ...rules, context: undefined };
   const pems = { authorities: authorities.map((pem) => Buffer.from(pem)), own: own && { cert: Buffer.from(own.cert), key: Buffer.from(own.key) } };
-  return { ...rules, context: new TlsContext({ ...pems, minVersion, ciphers, preferOurCiphers, graceMs }) };
+  return { ...rules, context: new TlsContext({ ...pems, minVersion, ciphers, preferOurCiphers, graceMs: hasGrace ? swarmGraceMs : undefined }) };
 }

@@ -8,7 +8,7 @@ import type { CertificateSigner, Rpc, SignedCertificate, SigningRequest } from "
 import { type StateStore, type SwarmView, WatchSet } from "../state/index.ts";
 import { type AgentSecurity, SWARM_DOMAIN } from "./agent-security.ts";
 import type { Introductions } from "./introductions.ts";
-import { agentCertificateMs } from "./limits.ts";
+import { certificateLifeMs } from "./certificate-expiry.ts";
 import type { NodePlatform } from "./options.ts";
 
 /** Whom a certificate of the cluster's own authority is for. */
@@ -20,16 +20,22 @@ export interface CertifiedAgent {
   readonly domain: string;
   /** Milliseconds since 1970. */
   readonly now: number;
+  readonly lifeMs: number;
+}
+
+/** What the cluster decides about each certificate that it issues. */
+export function issuedBy({ id, spec }: ClusterRow): Pick<CertifiedAgent, "clusterId" | "lifeMs"> {
+  return { clusterId: id, lifeMs: certificateLifeMs(spec.CAConfig.NodeCertExpiry) };
 }
 
 /** What a certificate says of an agent: by its names others tell servers from clients (`verify_server_hostname`). */
-export function certificateOf({ agentId, role, clusterId, datacenter, domain, now }: CertifiedAgent): IssueRequest {
+export function certificateOf({ agentId, role, clusterId, datacenter, domain, now, lifeMs }: CertifiedAgent): IssueRequest {
   const kind = role === "manager" ? "server" : "client";
   return {
     subject: { commonName: agentId, unit: `swarm-${role}`, organization: clusterId },
     addresses: [`${kind}.${datacenter}.${domain.replace(/\.$/, "")}`, "localhost", "127.0.0.1"],
     now,
-    lifeMs: agentCertificateMs,
+    lifeMs,
   };
 }
 
@@ -55,7 +61,7 @@ export function certificateSigner(options: SignerOptions): CertificateSigner {
     refuseServersId(nodes, { agentId, caller });
     if (introduction !== undefined) {
       const settings = await introducedBy(options, introduction, caller);
-      const about = certificateOf({ agentId, role: "worker", domain, clusterId: cluster.id, datacenter, now: clock.wall() });
+      const about = certificateOf({ agentId, role: "worker", domain, ...issuedBy(cluster), datacenter, now: clock.wall() });
       return { ...shownIn(cluster, await sign(agentAuthorityOf(cluster), request, about), authorities()), settings };
     }
     const node = [...nodes.entries()].map(([, row]) => row).find((row) => row.agentId === caller?.name);
@@ -63,7 +69,7 @@ export function certificateSigner(options: SignerOptions): CertificateSigner {
     if (!known && !mayBeClient(options, { agentId, caller }))
       throw new KvorumError("permission-denied", "No certificates are given to clients here (auto_encrypt.allow_tls)");
     const about = known ? { agentId, role: node.spec.Role, domain: SWARM_DOMAIN } : { agentId, role: "worker" as const, domain };
-    const certificate = await sign(agentAuthorityOf(cluster), request, certificateOf({ ...about, clusterId: cluster.id, datacenter, now: clock.wall() }));
+    const certificate = await sign(agentAuthorityOf(cluster), request, certificateOf({ ...about, ...issuedBy(cluster), datacenter, now: clock.wall() }));
     return shownIn(cluster, certificate, authorities());
   };
 }

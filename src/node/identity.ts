@@ -31,12 +31,13 @@ export async function keepIdentity(
   { clock, logger, store }: { readonly clock: Clock; readonly logger: Logger; readonly store: (identity: AgentIdentity) => Promise<void> },
   signal: AbortSignal,
 ): Promise<void> {
-  let identity = client.identity;
+  // Read each time: a rotation of the authority replaces the certificate too, perhaps by one with a shorter life.
+  const needsOne = (): boolean => client.identity === undefined || isDue(client.identity.certificate, clock.wall());
   let told = "";
   while (!signal.aborted) {
-    if (client.knownServers() > 0 && (identity === undefined || isDue(identity.certificate, clock.wall()))) {
+    if (client.knownServers() > 0 && needsOne()) {
       try {
-        identity = await client.requestIdentity();
+        const identity = await client.requestIdentity();
         await client.identify(identity);
         await store(identity);
         logger.info("Got a certificate from the servers", { agent: client.id });
@@ -46,8 +47,7 @@ export async function keepIdentity(
         told = error.message;
       }
     }
-    const due = identity === undefined || isDue(identity.certificate, clock.wall());
-    await pause(clock, due ? RENEWAL_AGAIN_MS : RENEWAL_LOOK_MS, signal);
+    await pause(clock, needsOne() ? RENEWAL_AGAIN_MS : RENEWAL_LOOK_MS, signal);
   }
 }
 

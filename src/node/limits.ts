@@ -17,12 +17,14 @@ export const ALONE_AGAIN_MS = 30_000;
 export const RECONNECT_MS = 2_000;
 /** From the first join that met nobody to the next; twice as long each time, within the first `retry_interval`. */
 export const FIRST_JOIN_PAUSE_MS = 500;
-/** Life of a certificate that the cluster gives to an agent. Swarm's 90 days. */
+/** Default life of a certificate that the cluster gives to an agent. Swarm's 90 days. */
 export const agentCertificateMs = 90 * 86_400_000;
-/** Such a certificate is believed for so long after its end: a node that slept, or a whole cluster, comes back and renews it. */
+/** The shortest `--cert-expiry`, as in Swarm. */
+export const minAgentCertificateMs = 3_600_000;
+/** Such a certificate is believed for at most so long after its end: a node that slept, or a whole cluster, comes back and renews it. */
 export const certificateGraceMs = agentCertificateMs;
 /** How often an agent looks whether half of its certificate's life is over, and how soon it tries again when nobody signs. */
-export const RENEWAL_LOOK_MS = 3_600_000;
+export const RENEWAL_LOOK_MS = 60_000;
 export const RENEWAL_AGAIN_MS = 1_000;
 /** How long a list of members may be used again. A change that is told to others ends it at once; that somebody is about to leave, or has been away for longer, does not. */
 export const MEMBERS_FRESH_MS = 50;

@@ -14,7 +14,7 @@ export interface TlsContextOptions {
   readonly ciphers: string;
   readonly preferOurCiphers: boolean;
   /** A certificate of these authorities is believed for so long after its end. 0 when not given. */
-  readonly graceMs?: number;
+  readonly graceMs?: ((certificate: X509Certificate) => number) | undefined;
 }
 
 /** Who is at the other end of a connection, by the certificate that it showed. */
@@ -46,7 +46,7 @@ export class TlsContext {
   readonly #pending = new Map<string, TlsOutcome>();
 
   /** Throws `config` when certificate and key cannot be used. */
-  constructor({ authorities, own, minVersion, ciphers, preferOurCiphers, graceMs = 0 }: TlsContextOptions) {
+  constructor({ authorities, own, minVersion, ciphers, preferOurCiphers, graceMs }: TlsContextOptions) {
     const options = {
       ca: authorities.map((authority) => Buffer.from(authority)), // nobody else: an empty list is none, not the system's
       ...(own === undefined ? {} : { cert: Buffer.from(own.cert), key: Buffer.from(own.key) }),
@@ -60,7 +60,7 @@ export class TlsContext {
     } catch (error) {
       throw new KvorumError("config", `Failed to load cert/key pair: ${pairFault(error)}`, { cause: error });
     }
-    this.#grace = { ms: graceMs, authorities: graceMs === 0 ? [] : authorities.map((authority) => new X509Certificate(authority)) };
+    this.#grace = { ms: graceMs, authorities: graceMs === undefined ? [] : authorities.map((authority) => new X509Certificate(authority)) };
     this.canAnswer = own !== undefined;
     // It never listens: connections are handed to it once they have begun to speak TLS.
     this.#server = new Server({ ...options, requestCert: true, rejectUnauthorized: false });
@@ -127,14 +127,14 @@ function endsOf({ remoteAddress, remotePort, localAddress, localPort }: Socket):
 }
 
 interface Grace {
-  readonly ms: number;
+  readonly ms: TlsContextOptions["graceMs"];
   readonly authorities: readonly X509Certificate[];
 }
 
 /** Whether nothing is wrong with a certificate but that it ended a while ago. */
 function endedLately(leaf: X509Certificate, { ms, authorities }: Grace): boolean {
   const late = Date.now() - Date.parse(leaf.validTo);
-  return late > 0 && late < ms && authorities.some((authority) => leaf.checkIssued(authority) && leaf.verify(authority.publicKey));
+  return late > 0 && late < (ms?.(leaf) ?? 0) && authorities.some((authority) => leaf.checkIssued(authority) && leaf.verify(authority.publicKey));
 }
 
 function peerOf(socket: TLSSocket, grace: Grace): TlsPeer {

@@ -1,5 +1,6 @@
 import { createAuthority } from "../certificates/index.ts";
 import { type Admission, type NodeAccess, newSwarmId } from "../model/index.ts";
+import { certificateLifeMs } from "../node/index.ts";
 import type { ClusterOptions } from "../orchestrator/index.ts";
 import type { Random } from "../platform/index.ts";
 import type { ManagerAddresses } from "./addresses.ts";
@@ -18,6 +19,8 @@ export interface FounderRequest {
   readonly secured: boolean;
   /** The first access token, which may do everything; empty: the new cluster has access control only where configurations ask for it. */
   readonly accessToken: string;
+  /** `CAConfig.NodeCertExpiry` as given: the first certificate is made before the settings are checked and stored. */
+  readonly certificateExpiryNs?: unknown;
   readonly now: number;
   readonly random: Random;
 }
@@ -30,7 +33,8 @@ export interface Founder extends Membership {
 export async function foundingMembership(request: FounderRequest): Promise<Founder> {
   const { agentId, datacenter, addresses, availability, options, secured, accessToken, now, random } = request;
   const authority = await createAuthority("swarm-ca", now);
-  const identity = secured ? await issueIdentity(authority, { agentId, role: "manager", clusterId: "swarm", datacenter, now }) : undefined;
+  const lifeMs = certificateLifeMs(request.certificateExpiryNs);
+  const identity = secured ? await issueIdentity(authority, { agentId, role: "manager", clusterId: "swarm", datacenter, now, lifeMs }) : undefined;
   return {
     role: "manager",
     nodeId: "",

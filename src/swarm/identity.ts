@@ -1,7 +1,7 @@
 import { KvorumError } from "../base/errors.ts";
 import { type Authority, isDue, issue } from "../certificates/index.ts";
 import { agentAuthorityOf, type NodeRole } from "../model/index.ts";
-import { type AgentIdentity, certificateOf, type RunningClient, type RunningNode, SWARM_DOMAIN, shownIn } from "../node/index.ts";
+import { type AgentIdentity, certificateOf, issuedBy, type RunningClient, type RunningNode, SWARM_DOMAIN, shownIn } from "../node/index.ts";
 import { type Clock, type Logger, pause } from "../platform/index.ts";
 import { RENEWAL_LOOK_MS } from "./limits.ts";
 
@@ -13,6 +13,7 @@ export interface IdentityRequest {
   readonly clusterId: string;
   readonly datacenter: string;
   readonly now: number;
+  readonly lifeMs: number;
 }
 
 /** Whether an agent speaks to others with what its swarm gives it: where its configuration asks for TLS, its own files count. */
@@ -30,7 +31,7 @@ export async function renewedIdentity(agent: Agent, role: NodeRole, clock: Pick<
   const cluster = "raft" in agent ? agent.state.swarm.view().cluster : undefined;
   if (cluster !== undefined) {
     const { id: agentId, datacenter } = agent;
-    const issued = await issueIdentity(agentAuthorityOf(cluster), { agentId, role, clusterId: cluster.id, datacenter, now: clock.wall() });
+    const issued = await issueIdentity(agentAuthorityOf(cluster), { agentId, role, ...issuedBy(cluster), datacenter, now: clock.wall() });
     return { ...issued, ...shownIn(cluster, issued.certificate) };
   }
   if ("requestIdentity" in agent) return agent.requestIdentity();
@@ -46,15 +47,18 @@ export interface RenewalOptions {
 
 /** Renews a certificate when half of its life is over. */
 export async function keepRenewed({ identity, renew, clock, logger }: RenewalOptions, signal: AbortSignal): Promise<void> {
+  let lastError = "";
   while (!signal.aborted) {
     const now = identity();
     if (now !== undefined && isDue(now.certificate, clock.wall())) {
       try {
         await renew();
+        lastError = "";
         logger.info("Renewed the certificate of this node");
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
-        logger.warn("Cannot renew the certificate of this node; trying again", { error: error.message });
+        if (error.message !== lastError) logger.warn("Cannot renew the certificate of this node; trying again", { error: error.message });
+        lastError = error.message;
       }
     }
     await pause(clock, RENEWAL_LOOK_MS, signal);

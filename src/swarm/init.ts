@@ -1,3 +1,4 @@
+import { isJsonObject } from "../base/json.ts";
 import type { EngineRequest, EngineResponse } from "../model/index.ts";
 import { checkFree, managerAddresses } from "./addresses.ts";
 import { Body } from "./body.ts";
@@ -29,7 +30,9 @@ export async function init(node: SwarmNode, request: EngineRequest): Promise<Eng
   node.mustBeFree();
   await checkFree(addresses.listen);
   const secured = usesSwarmIdentity(node.agent);
-  const cluster = { datacenter: config.datacenter, options, secured, accessToken };
+  const authority = body.object("Spec")?.["CAConfig"];
+  const certificateExpiryNs = isJsonObject(authority) ? authority["NodeCertExpiry"] : undefined;
+  const cluster = { datacenter: config.datacenter, options, secured, accessToken, certificateExpiryNs };
   const state = await foundingMembership({ ...cluster, agentId, addresses, availability, now: node.clock.wall(), random: node.random });
   await node.change({ state, leaves: false });
   const { nodeId } = await node.settled();

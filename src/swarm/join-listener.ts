@@ -5,7 +5,7 @@ import { passBugs } from "../base/assert.ts";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import { issue, sign } from "../certificates/index.ts";
 import { type Admission, agentAuthorityOf, type ClusterRow } from "../model/index.ts";
-import { certificateOf, type RunningNode, SWARM_DOMAIN, shownIn } from "../node/index.ts";
+import { certificateOf, issuedBy, type RunningNode, SWARM_DOMAIN, shownIn } from "../node/index.ts";
 import { followTables } from "../orchestrator/index.ts";
 import { type Logger, type Platform, parseAddress } from "../platform/index.ts";
 import type { JoinGrant } from "./join-grant.ts";
@@ -177,7 +177,7 @@ async function signedFor(
   const { cluster } = agent.state.swarm.view();
   if (!secured() || typeof request !== "string" || cluster === undefined) return undefined;
   const { datacenter } = agent;
-  const about = certificateOf({ agentId, role, clusterId: cluster.id, datacenter, domain: SWARM_DOMAIN, now: platform.clock.wall() });
+  const about = certificateOf({ agentId, role, ...issuedBy(cluster), datacenter, domain: SWARM_DOMAIN, now: platform.clock.wall() });
   return shownIn(cluster, await sign(agentAuthorityOf(cluster), request, about));
 }
 

@@ -52,8 +52,8 @@ describe("an authority", () => {
     assert.ok(read.checkPrivateKey(createPrivateKey(key)));
     assert.ok(read.verify(new X509Certificate(authority.certificate).publicKey));
     assert.equal(read.checkHost("client.dc1.swarm"), "client.dc1.swarm");
-    assert.equal(isDue(certificate, now - 2_000_000), false);
-    assert.equal(isDue(certificate, now + 500_000), true);
+    assert.equal(isDue(certificate, now + 490_000), false);
+    assert.equal(isDue(certificate, now + 510_000), true);
     await assert.rejects(sign(authority, "nonsense", about), { code: "bad-request" });
   });
 });

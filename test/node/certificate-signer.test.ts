@@ -12,7 +12,7 @@ const STRANGER = peer("", "no certificate");
 
 /** A server of a cluster whose other server is the agent `s2`. */
 async function signer({ givesToClients = false, introduces = true }) {
-  const cluster = { id: "c1", authority: await createAuthority("test", NOW) };
+  const cluster = { id: "c1", spec: { CAConfig: {} }, authority: await createAuthority("test", NOW) };
   const nodes = new Map([["n2", { agentId: "s2", agentName: "server-2", spec: { Role: "manager" } }]]);
   const introductions = { settingsFor: async ({ node }: { readonly node: string }) => ({ node_name: node }) } as unknown as Introductions;
   const options: SignerOptions = {

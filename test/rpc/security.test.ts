@@ -30,7 +30,7 @@ async function securityOf(rules: Partial<RpcSecurity>, shown: Shown | undefined 
     days: 1,
     now: now - daysAgo * DAY_MS,
   });
-  const context = new TlsContext({ ...CONTEXT, graceMs, own: { cert: Buffer.from(own.certificate), key: Buffer.from(own.key) } });
+  const context = new TlsContext({ ...CONTEXT, graceMs: () => graceMs, own: { cert: Buffer.from(own.certificate), key: Buffer.from(own.key) } });
   return { context, verifyIncoming: false, verifyOutgoing: false, verifyServerHostname: false, domain: "consul.", givesCertificates: false, ...rules };
 }
 

@@ -5,27 +5,25 @@ import { createAuthority, crossSign } from "../../src/certificates/index.ts";
 import { type AgentIdentity, AgentSecurity } from "../../src/node/agent-security.ts";
 import { realPlatform } from "../../src/platform/index.ts";
 import { Rpc } from "../../src/rpc/index.ts";
-import { issueIdentity, keepRenewed } from "../../src/swarm/identity.ts";
+import { issueIdentity } from "../../src/swarm/identity.ts";
 import { idOf } from "../rpc/helpers.ts";
 import { configOf } from "../server/cluster.ts";
-import { HandClock } from "../support/hand-clock.ts";
 
 const DAY_MS = 86_400_000;
 const now = Date.now();
 const authority = await createAuthority("swarm-ca", now - 300 * DAY_MS);
-const about = { agentId: "a", role: "manager", clusterId: "c", datacenter: "dc1", now } as const;
+const about = { agentId: "a", role: "manager", clusterId: "c", datacenter: "dc1", now, lifeMs: 90 * DAY_MS } as const;
 
 describe("certificates of a swarm", () => {
   const scope = new Scope();
   after(() => scope[Symbol.asyncDispose]());
   const platform = realPlatform(scope, { log: { level: "error", write: () => undefined } });
-  const { logger } = platform.log;
   let count = 0;
 
-  async function start(identity: AgentIdentity): Promise<Rpc> {
+  async function start(identity: AgentIdentity, bind = "127.0.0.1:0"): Promise<Rpc> {
     count++;
     const { current: security } = await AgentSecurity.open(configOf(1), platform.files, identity);
-    const place = { bind: "127.0.0.1:0", advertise: "127.0.0.1:0", datacenter: "dc1" };
+    const place = { bind, advertise: bind, datacenter: "dc1" };
     return scope.use(await Rpc.start({ platform, id: idOf(count), name: `s${count}`, ...place, security }));
   }
 
@@ -49,36 +47,20 @@ describe("certificates of a swarm", () => {
     await assert.rejects(other.greet(own.address), refusal);
   });
 
-  for (const [daysAfterEnd, isBelieved] of [
-    [80, true],
-    [100, false],
+  for (const [role, lifeDays, daysAfterEnd, isBelieved] of [
+    ["manager", 90, 80, true],
+    ["manager", 90, 100, false],
+    ["manager", 2, 80, true],
+    ["worker", 90, 80, true],
+    ["worker", 2, 1, true],
+    ["worker", 2, 3, false],
+    ["worker", 150, 100, false],
   ] as const)
-    it(`${isBelieved ? "let an agent come back" : "are worthless"} ${daysAfterEnd} days after their end`, async () => {
-      const [slept, awake] = [
-        await start(await issueIdentity(authority, { ...about, now: now - (90 + daysAfterEnd) * DAY_MS })),
-        await start(await issueIdentity(authority, about)),
-      ];
+    it(`${isBelieved ? "let" : "do not let"} a ${role} come back ${daysAfterEnd} days after a life of ${lifeDays}`, async () => {
+      const old = await issueIdentity(authority, { ...about, role, lifeMs: lifeDays * DAY_MS, now: now - (lifeDays + daysAfterEnd) * DAY_MS });
+      const [slept, awake] = [await start(old, role === "worker" ? "" : undefined), await start(await issueIdentity(authority, about))];
       const greeting = slept.greet(awake.address);
       if (isBelieved) assert.equal((await greeting).id, awake.self.id);
       else await assert.rejects(greeting, /certificate has expired/);
     });
-
-  it("are renewed when half their life is over", async () => {
-    const clock = new HandClock();
-    let identity = await issueIdentity(authority, { ...about, now: 0 });
-    const renewals: number[] = [];
-    const renew = async (): Promise<void> => {
-      renewals.push(Math.round(clock.wall() / DAY_MS));
-      identity = await issueIdentity(authority, { ...about, now: clock.wall() });
-    };
-    const end = new AbortController();
-    const kept = keepRenewed({ identity: () => identity, renew, clock, logger }, end.signal);
-    for (let day = 1; day <= 100; day++) {
-      clock.turn(day * DAY_MS);
-      await new Promise((resolve) => setTimeout(resolve, 10));
-    }
-    end.abort();
-    await kept;
-    assert.deepEqual(renewals, [45, 90]);
-  });
 });

@@ -5,6 +5,9 @@ import type { LocalSwarm, SwarmPort } from "./ports.ts";
 
 const CLUSTER = /^\/(swarm|nodes|services|tasks|secrets|configs)(\/|$)/;
 
+/** Requests that this node carries out itself, so that no server checks their token. */
+export const MEMBERSHIP_ROUTES: readonly string[] = ["POST /swarm/init", "POST /swarm/join", "POST /swarm/leave"];
+
 /** Whether a path is about the cluster alone, not about this node's engine. */
 export function isOfCluster(path: string): boolean {
   return CLUSTER.test(path);

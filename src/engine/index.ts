@@ -1,4 +1,4 @@
-export { askCluster } from "./cluster.ts";
+export { askCluster, MEMBERSHIP_ROUTES } from "./cluster.ts";
 export { swarmInfo } from "./info.ts";
 export { isOfLogs, readLogs } from "./logs/serve.ts";
 export type { LocalSwarm, SwarmPort } from "./ports.ts";

@@ -1,13 +1,13 @@
 import { isJsonObject, type JsonObject, type JsonValue } from "../base/json.ts";
-import { askCluster, type SwarmPort, swarmInfo } from "../engine/index.ts";
+import { askCluster, MEMBERSHIP_ROUTES, type SwarmPort, swarmInfo } from "../engine/index.ts";
 import type { EngineRequest, EngineResponse } from "../model/index.ts";
 
 /** What a node answers itself. */
 const OWN = new Set(["POST /swarm/init", "POST /swarm/join", "POST /swarm/leave", "POST /swarm/unlock", "GET /swarm/unlockkey"]);
 
-/** Whether a request leads a locked manager out of that state. No server could tell it who may: the unlock key does. */
-export function unlocks(port: SwarmPort, { method, path }: EngineRequest): boolean {
-  return port.state().state === "locked" && ["GET /info", "POST /swarm/unlock"].includes(`${method} ${path}`);
+/** Whether a locked manager answers without a token, which no server could check: it takes the unlock key, or says that it is locked. */
+export function isOpenWhileLocked(port: SwarmPort, { method, path }: EngineRequest): boolean {
+  return port.state().state === "locked" && !MEMBERSHIP_ROUTES.includes(`${method} ${path}`);
 }
 
 /**
@@ -17,7 +17,7 @@ export function unlocks(port: SwarmPort, { method, path }: EngineRequest): boole
 export function ownRequest(port: SwarmPort, request: EngineRequest): Promise<EngineResponse> | undefined {
   const asked = `${request.method} ${request.path}`;
   if (asked === "GET /info") return swarmInfo(port, request.version).then((Swarm) => ({ status: 200, body: { Swarm } }));
-  return OWN.has(asked) || port.state().state === "inactive" ? askCluster(port, request) : undefined;
+  return OWN.has(asked) || ["inactive", "locked"].includes(port.state().state) ? askCluster(port, request) : undefined;
 }
 
 /** The access token that a new cluster is to begin with: what is still to be asked for its founding is asked with that one. */

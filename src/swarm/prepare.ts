@@ -3,10 +3,11 @@ import { formatJoinToken } from "../certificates/index.ts";
 import type { NetInterface, RuntimeConfig } from "../config/index.ts";
 import type { Platform } from "../platform/index.ts";
 import { openDataFolder } from "../storage/index.ts";
-import { checkFree, managerAddresses } from "./addresses.ts";
+import { checkFree, type ManagerAddresses, managerAddresses } from "./addresses.ts";
 import { foundingMembership } from "./founder.ts";
 import { usesSwarmIdentity } from "./identity.ts";
 import { MembershipFile } from "./membership.ts";
+import { Refusal } from "./refusal.ts";
 
 export interface PrepareRequest {
   /** As the agent will have it. */
@@ -26,13 +27,12 @@ export interface PreparedCluster {
 }
 
 /**
- * Does what `POST /swarm/init` does for an agent that does not run yet: it begins the cluster when it is started with this data directory. Throws `Refusal` for
- * addresses; rejects with `config` for a data directory that belongs to a cluster, with `disk` for one in use.
+ * Does what `POST /swarm/init` does for an agent that does not run yet: it begins the cluster when it is started with this data directory. Rejects with `config`
+ * for addresses that cannot be used and for a data directory that belongs to a cluster, with `disk` for one in use.
  */
 export async function prepareCluster({ config, platform, interfaces, listen, advertise, accessToken }: PrepareRequest): Promise<PreparedCluster> {
   const { dataDir, datacenter, advertiseAddr } = config;
-  const addresses = managerAddresses({ listen, advertise, own: advertiseAddr, interfaces });
-  await checkFree(addresses.listen);
+  const addresses = await freeAddresses({ listen, advertise, own: advertiseAddr, interfaces });
   await using folder = await openDataFolder({ platform, folder: dataDir });
   const file = new MembershipFile(platform.files, dataDir);
   const isUsed = (await file.read()) !== undefined || (await platform.files.list(`${dataDir}/raft`)).length > 0;
@@ -45,4 +45,15 @@ export async function prepareCluster({ config, platform, interfaces, listen, adv
   const { authority, joinSecrets } = membership.founding;
   const tokenOf = (role: "worker" | "manager"): string => formatJoinToken(authority.certificate, joinSecrets[role]);
   return { joinTokens: { worker: tokenOf("worker"), manager: tokenOf("manager") }, address: addresses.advertise };
+}
+
+async function freeAddresses(asked: Parameters<typeof managerAddresses>[0]): Promise<ManagerAddresses> {
+  try {
+    const addresses = managerAddresses(asked);
+    await checkFree(addresses.listen);
+    return addresses;
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    throw new KvorumError("config", error.message, { cause: error });
+  }
 }

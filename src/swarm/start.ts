@@ -9,7 +9,7 @@ import { engineHere } from "./engine-here.ts";
 import { InnerAgent, type InnerOptions } from "./inner-agent.ts";
 import { MembershipFile } from "./membership.ts";
 import { overlayHere } from "./overlay-here.ts";
-import { firstTokenOf, ownRequest, unlocks } from "./own-requests.ts";
+import { firstTokenOf, isOpenWhileLocked, ownRequest } from "./own-requests.ts";
 import { swarmPort } from "./port.ts";
 import { SwarmNode } from "./swarm-node.ts";
 import type { AgentEnvironment } from "./task-runner.ts";
@@ -45,7 +45,7 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
     },
     answer: (request, token) => (member === undefined ? undefined : ownRequest(swarmPort(member, firstTokenOf(request) || token), request)),
     refine: async (request, response) => (member === undefined ? response : asSeenBy(swarmPort(member), request, response)),
-    needsNoToken: (request) => member !== undefined && unlocks(swarmPort(member), request),
+    needsNoToken: (request) => member !== undefined && isOpenWhileLocked(swarmPort(member), request),
     logs: (request, { token, signal }) =>
       member !== undefined && isOfLogs(request.method, request.path) ? readLogs(swarmPort(member, token), request, signal) : undefined,
   };

@@ -126,6 +126,8 @@ describe("an agent that holds secrets", { timeout: 240_000 }, () => {
     server.start();
     const unlock = (key: string): Promise<string> => ask("POST", "/v1/engine/swarm/unlock", { UnlockKey: key }, {});
     await until("it says that it is locked", async () => (await ask("GET", "/v1/engine/info", undefined, {})).includes('"locked"'));
+    for (const path of ["nodes", "services/web/logs?stdout=1"]) assert.match(await ask("GET", `/v1/engine/${path}`, undefined, {}), /needs to be unlocked/);
+    assert.match(await ask("POST", "/v1/engine/swarm/leave?force=1", undefined, {}), /Permission denied/);
     assert.notEqual(await ask("GET", "/v1/kv/kept?raw"), "still there");
     assert.match(await unlock("nonsense"), /"invalid key string"/);
     assert.match(await unlock(`SWMKEY-1-${"A".repeat(43)}`), /"swarm could not be unlocked: invalid key provided"/);

@@ -35,5 +35,6 @@ describe("prepareCluster", () => {
     assert.deepEqual(parseJoinToken(joinTokens.manager), { digest, secret: joinSecrets?.manager });
     assert.equal(address, "10.0.0.1:0");
     await assert.rejects(prepareCluster(asked), { code: "config", message: /belongs to a cluster already/ });
+    await assert.rejects(prepareCluster({ ...asked, advertise: "no-such-interface" }), { code: "config", message: /advertise/ });
   });
 });

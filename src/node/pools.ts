@@ -76,9 +76,10 @@ async function open(kind: PoolKind, pool: PoolSettings, request: PoolsRequest, w
 
 function tagsOf(kind: PoolKind, { config, id, rpcAddress }: PoolsRequest, wanJoinPort: number | undefined): ReadonlyMap<string, string> {
   const { datacenter, bootstrap, devMode, bootstrapExpect } = config;
-  if (rpcAddress === undefined) return clientTags({ datacenter, id });
+  const acls = config.access.enabled ? 1 : 0;
+  if (rpcAddress === undefined) return clientTags({ datacenter, id, acls });
   const { port } = parseAddress(rpcAddress);
-  const server: ServerTags = { datacenter, id, port, expect: bootstrapExpect, bootstrap: bootstrap && !devMode };
+  const server: ServerTags = { datacenter, id, acls, port, expect: bootstrapExpect, bootstrap: bootstrap && !devMode };
   return kind === "lan" ? lanServerTags({ ...server, wanJoinPort }) : wanServerTags(server);
 }
 

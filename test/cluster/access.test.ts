@@ -161,6 +161,15 @@ describe("a cluster with access control", { timeout: 120_000 }, () => {
     assert.equal((await ask(1, "GET", "/v1/kv/a", secret)).text, "ACL not found");
   });
 
+  it("makes a legacy token without a type a client token", async () => {
+    const { ID } = JSON.parse((await ask(1, "PUT", "/v1/acl/create", MASTER, { Name: "old" })).text) as { readonly ID: string };
+    assert.match((await ask(1, "GET", `/v1/acl/info/${ID}`, MASTER)).text, /"Type":"client"/);
+  });
+
+  it("announces access control in the tags of its members", async () => {
+    assert.equal((await ask(1, "GET", "/v1/agent/members", MASTER)).text.match(/"acls":"1"/g)?.length, 2);
+  });
+
   it("is managed from the command line, with the output of Consul's", async () => {
     const env = { CONSUL_HTTP_ADDR: `${network}.1:8500`, CONSUL_HTTP_TOKEN: MASTER };
     const acl = async (...argv: readonly string[]): Promise<string> => {

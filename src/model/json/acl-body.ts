@@ -115,7 +115,7 @@ export function decodeBindingRule(body: JsonValue): BindingRuleInput {
 
 export function decodeLegacyToken(body: JsonValue): LegacyTokenInput {
   const { ID: id, Name: name, Type: type, Rules: rules } = decodeJson(legacyBody, body);
-  return { id, name, type, rules };
+  return { id, name, type: type || "client", rules };
 }
 
 export function decodeLogin(body: JsonValue): { readonly authMethod: string; readonly bearerToken: string; readonly meta: Readonly<Record<string, string>> } {

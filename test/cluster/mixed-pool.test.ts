@@ -33,6 +33,20 @@ const STATUS = ["none", "alive", "leaving", "left", "failed"] as const;
 /** News that was missed comes with an exchange of lists: after half a minute, or two of them. */
 const PATIENCE_MS = 100_000;
 
+type TlsSettings = Readonly<Record<"server" | "client", Readonly<Record<string, unknown>>>>;
+
+/** Agents of both kinds require TLS on port 8300, with the files that `kvorum tls` writes. */
+async function tlsSettingsIn(cwd: string): Promise<TlsSettings> {
+  await run(PROGRAM, ["tls", "ca", "create"], { cwd });
+  const settingsOf = async (kind: string): Promise<TlsSettings["server"]> => {
+    await run(PROGRAM, ["tls", "cert", "create", `-${kind}`], { cwd });
+    const own = join(cwd, `dc1-${kind}-consul-0`);
+    const files = { ca_file: join(cwd, "consul-agent-ca.pem"), cert_file: `${own}.pem`, key_file: `${own}-key.pem` };
+    return { ...files, verify_incoming_rpc: true, verify_outgoing: true, verify_server_hostname: true };
+  };
+  return { server: await settingsOf("server"), client: await settingsOf("client") };
+}
+
 /**
  * One sealed LAN pool of hosts of their own: servers of ours s1 to s3, a client of ours k1, clients of the real Consul c1 and c2, and the real serf agent f1
  * with the tags of a client. Whatever happens to one of them is looked at from all others.
@@ -42,10 +56,17 @@ class MixedPool implements AsyncDisposable {
   readonly folder = scratchFolder("mixed");
   #cluster: Cluster | undefined;
   readonly #clients = new Map<Name, ServerProcess>();
+  #tls: TlsSettings | undefined;
   #serf: SerfAgent | undefined;
 
   async start(): Promise<void> {
-    this.#cluster = await Cluster.form({ servers: 3, places: this.network.hosts.slice(0, 3), folder: this.folder, config: SETTINGS });
+    this.#tls = await tlsSettingsIn(this.folder);
+    this.#cluster = await Cluster.form({
+      servers: 3,
+      places: this.network.hosts.slice(0, 3),
+      folder: this.folder,
+      config: { ...SETTINGS, ...this.#tls.server },
+    });
     for (const name of ["k1", "c1", "c2"] as const) this.#clients.set(name, this.#client(name));
     for (const client of this.#clients.values()) client.start([`-retry-join=${this.agent("s1").address}`]);
     const { address: host, namespace } = this.#host("f1");
@@ -138,7 +159,7 @@ class MixedPool implements AsyncDisposable {
   }
 
   #client(name: Name): ServerProcess {
-    const config = { ...SETTINGS, server: false, log_level: "debug" };
+    const config = { ...SETTINGS, ...this.#tls?.client, server: false, log_level: "debug" };
     return new ServerProcess({ program: name.startsWith("c") ? (CONSUL ?? "") : PROGRAM, name, folder: join(this.folder, name), config, ...this.#host(name) });
   }
 

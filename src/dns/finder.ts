@@ -4,7 +4,7 @@ import type { CheckedInstance, ReadOptions, RequestOf, ResponseOf } from "../mod
 import type { Clock, Logger } from "../platform/index.ts";
 import type { AnswerSources } from "./answer-sources.ts";
 import { KeptLookups } from "./kept-lookups.ts";
-import { STALE_COUNTED_MS } from "./limits.ts";
+import { KEPT_MS, STALE_COUNTED_MS } from "./limits.ts";
 import type { Lookup, LookupResult } from "./lookups.ts";
 import type { DnsMeters } from "./meters.ts";
 import type { Asked, Cached, LocalExecution, LocalMethod, LocalRead, LocalReads } from "./ports.ts";
@@ -27,6 +27,7 @@ export interface FinderOptions {
 /** Where all addresses of the state at hand lead, until one of them changes. */
 interface KeptIndex {
   readonly index: ReverseIndex;
+  readonly madeAt: number;
   readonly listeners: Set<() => void>;
   readonly forget: () => void;
 }
@@ -118,6 +119,8 @@ export class Finder {
     const { lastContactMs } = local.contact();
     if (lastContactMs > settings.maxStaleMs) return undefined;
     this.#aged(lastContactMs);
+    // No watch fires when permissions change.
+    if (this.isGuarded && this.#reverse !== undefined && this.#with.clock.now() - this.#reverse.madeAt > KEPT_MS) this.#reverse.forget();
     const { index, listeners } = this.#reverse ?? this.#indexed(local, settings);
     sources.reads((changed) => {
       listeners.add(changed);
@@ -137,7 +140,7 @@ export class Finder {
       for (const changed of [...listeners]) changed();
     };
     const armed = [nodes.watch(forget), services.watch(forget)];
-    this.#reverse = { index: reverseIndex(nodes.value, services.value, this.#with.place), listeners, forget };
+    this.#reverse = { index: reverseIndex(nodes.value, services.value, this.#with.place), madeAt: this.#with.clock.now(), listeners, forget };
     return this.#reverse;
   }
 

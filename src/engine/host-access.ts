@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { KvorumError } from "../base/errors.ts";
+import { EventLog } from "./events/log.ts";
 import type { EngineApiContext } from "./own.ts";
 
 /** As on the HTTP API. Docker's command line sends it when `HttpHeaders` in its `config.json` has it. */
@@ -29,6 +30,18 @@ export async function withVisibleEngine(context: EngineApiContext, method: strin
   } catch (error) {
     if (!(error instanceof KvorumError) || error.code !== "permission-denied") throw error;
     return { ...context, engine: undefined, hidden: error };
+  }
+}
+
+/** The context of `GET /events`: it has only the sources that the token may see. Rejects with `permission-denied` when that leaves none. */
+export async function withVisibleEvents(context: EngineApiContext): Promise<EngineApiContext> {
+  const visible = await withVisibleEngine(context, "GET", "/events");
+  try {
+    await context.port.checkSwarm?.("events");
+    return visible;
+  } catch (error) {
+    if (!(error instanceof KvorumError) || error.code !== "permission-denied" || visible.engine === undefined) throw error;
+    return { ...visible, events: new EventLog(context.platform.clock) };
   }
 }
 

@@ -1,4 +1,4 @@
-import { messageOf } from "../base/errors.ts";
+import { KvorumError, messageOf } from "../base/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../base/json.ts";
 import type { EngineResponse } from "../model/index.ts";
 import { whyNotManager } from "./cluster.ts";
@@ -7,14 +7,15 @@ import type { NodeEngine } from "./node-engine.ts";
 import type { SwarmPort } from "./ports.ts";
 import { ownInfo } from "./without-engine.ts";
 
-/** `GET /info`: what the engine says of itself, with the cluster that this node is in. An engine that is away is a warning, not a fault. */
-export async function info(engine: NodeEngine | undefined, port: SwarmPort, version: string): Promise<JsonObject> {
+/** `GET /info`: what the engine says of itself, with the cluster that this node is in. An engine that is away, or that the token may not see, is a warning, not a fault. */
+export async function info(engine: NodeEngine | KvorumError | undefined, port: SwarmPort, version: string): Promise<JsonObject> {
   const [own, Swarm] = await Promise.all([engineInfo(engine), swarmInfo(port, version)]);
   return { ...own, Swarm };
 }
 
-async function engineInfo(engine: NodeEngine | undefined): Promise<JsonObject> {
+async function engineInfo(engine: NodeEngine | KvorumError | undefined): Promise<JsonObject> {
   if (engine === undefined) return ownInfo("This node has no container engine");
+  if (engine instanceof KvorumError) return ownInfo(`Cannot show the container engine: ${engine.message}`);
   try {
     return await engine.client.object({ method: "GET", path: "/info" });
   } catch (error) {

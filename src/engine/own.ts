@@ -28,6 +28,6 @@ export interface Asked {
 
 /** What is about this node as a whole: its engine knows one half, the agent the other. */
 export const OWN: Readonly<Record<string, (context: EngineApiContext, asked: Asked) => Promise<EngineResponse>>> = {
-  "GET /info": async ({ engine, port }, { version }) => answer(200, await info(engine, port, version)),
+  "GET /info": async ({ engine, hidden, port }, { version }) => answer(200, await info(hidden ?? engine, port, version)),
   "GET /version": async ({ engine }) => answer(200, (await engine?.version().catch(() => undefined)) ?? ownVersion()),
 };

@@ -25,6 +25,8 @@ export interface SwarmPort {
   withToken?(token: string): SwarmPort;
   /** Rejects with `permission-denied` where the token may not look at containers of this node, or do anything with them. Missing: it may. */
   checkHost?(access: "read" | "write"): Promise<void>;
+  /** The same for seeing the cluster's events, and for making this node found, join or leave a swarm. */
+  checkSwarm?(action: "events" | "membership"): Promise<void>;
   /** Whose token is asked with, for the audit log; empty: nobody knows it. Missing: there are no tokens. */
   accessorId?(): Promise<string>;
   /** Hands a request that concerns the cluster to the leader. Asked of managers only. */

@@ -5,11 +5,11 @@ import { type AuditRecord, formatAddress } from "../platform/index.ts";
 import { apiHeaders, refusal, send } from "./answer.ts";
 import { isBefore } from "./api-version.ts";
 import { bytesOf, jsonIn } from "./body.ts";
-import { askCluster, isOfCluster, whyNotManager } from "./cluster.ts";
+import { askCluster, isOfCluster, MEMBERSHIP_ROUTES, whyNotManager } from "./cluster.ts";
 import { isCreate, withResolvers } from "./create-container.ts";
 import { serveEvents } from "./events/serve.ts";
 import { faultAnswer } from "./faults.ts";
-import { checkHost, contextOf, withVisibleEngine } from "./host-access.ts";
+import { checkHost, contextOf, withVisibleEngine, withVisibleEvents } from "./host-access.ts";
 import { isOfLogs, serveLogs } from "./logs/serve.ts";
 import { answerNetworks, isOfNetworks } from "./networks.ts";
 import type { ApiFacts, NodeEngine } from "./node-engine.ts";
@@ -50,7 +50,7 @@ export async function serve(api: EngineApiContext, request: IncomingMessage, res
     else if (target.path === "/_ping") sendPing(response);
     else send(response, faultAnswer(error), manner);
   }
-  if (asGet(method) !== "GET") await audit(context, request, { method, path: target.path, status: response.statusCode });
+  if (asGet(method) !== "GET" || response.statusCode === 403) await audit(context, request, { method, path: target.path, status: response.statusCode });
 }
 
 async function audit(
@@ -89,13 +89,14 @@ async function answered(context: EngineApiContext, { request, response, facts, .
   const method = asGet(request.method ?? "GET");
   const version = target.version ?? facts.version;
   if (path === "/events") {
-    await serveEvents(await withVisibleEngine(context, method, path), response, { query, facts });
+    await serveEvents(await withVisibleEvents(context), response, { query, facts });
     return undefined;
   }
   if (isOfNetworks(method, path)) return answerNetworks(await withVisibleEngine(context, method, path), { method, path, query, version, request, response });
   if (isOfLogs(method, path)) return serveLogs(context, response, { path, query, version, facts });
   const own = OWN[`${method} ${path}`];
-  if (own !== undefined) return own(context, { version, query });
+  if (own !== undefined) return own(path === "/info" ? await withVisibleEngine(context, method, path) : context, { version, query });
+  if (MEMBERSHIP_ROUTES.includes(`${method} ${path}`)) await context.port.checkSwarm?.("membership");
   if (method === "GET" && whyNotManager(context.port.state()) === undefined) await waitForIndex(context.port, response, { path, query });
   return askCluster(context.port, {
     method,

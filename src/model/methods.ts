@@ -145,8 +145,8 @@ export const METHODS = {
   /** Rejects with `not-found`. */
   "Query.Get": read({ id: text }, gives<PreparedQuery>()),
   "Query.List": read({}, gives<readonly PreparedQuery[]>()),
-  /** `connect`: what speaks Connect for the service, whatever the query says. Rejects with `not-found`. */
-  "Query.Resolve": read({ idOrName: text, connect: flag }, gives<QueryResolved>()),
+  /** `connect`: what speaks Connect for the service, whatever the query says. `explain`: the query itself is to be shown. Rejects with `not-found`. */
+  "Query.Resolve": read({ idOrName: text, connect: flag, explain: optional(flag) }, gives<QueryResolved>()),
   /** The same for a query of another datacenter, whose template is filled in. */
   "Query.Instances": read({ query: queryShape, connect: flag }, gives<QueryFound>()),
   /** Finds instances here, and when there are none in other datacenters. `limit` 0: all. Rejects with `not-found`. Made of reads. */

@@ -3,8 +3,8 @@ import { KvorumError } from "../base/errors.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { type Files, TlsContext, type TlsContextOptions } from "../platform/index.ts";
 import type { Rpc, RpcSecurity } from "../rpc/index.ts";
-import { authoritiesOf, certificateOf as certificateFilesOf } from "./https.ts";
 import { swarmGraceMs } from "./certificate-expiry.ts";
+import { authoritiesOf, certificateOf as certificateFilesOf } from "./https.ts";
 
 /** Certificates of a swarm's nodes are for names below this, whatever `domain` their agents answer DNS for. */
 export const SWARM_DOMAIN = "swarm";

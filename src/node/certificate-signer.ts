@@ -7,8 +7,8 @@ import type { Clock, TlsPeer } from "../platform/index.ts";
 import type { CertificateSigner, Rpc, SignedCertificate, SigningRequest } from "../rpc/index.ts";
 import { type StateStore, type SwarmView, WatchSet } from "../state/index.ts";
 import { type AgentSecurity, SWARM_DOMAIN } from "./agent-security.ts";
-import type { Introductions } from "./introductions.ts";
 import { certificateLifeMs } from "./certificate-expiry.ts";
+import type { Introductions } from "./introductions.ts";
 import type { NodePlatform } from "./options.ts";
 
 /** Whom a certificate of the cluster's own authority is for. */

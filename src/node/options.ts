@@ -81,6 +81,8 @@ export type StopReason = "asked" | "left" | "interrupt" | "terminate" | "hurried
 export interface HostAccess {
   /** Rejects with `permission-denied`, and the missing permission as its detail. An empty token stands for the agent's own. */
   checkHost(token: string, access: "read" | "write"): Promise<void>;
+  /** The same for what a node does without asking the leader: showing the cluster's events, and founding, joining or leaving a swarm. */
+  checkSwarm(token: string, action: "events" | "membership"): Promise<void>;
   /** Who shows a token; empty: nobody knows it. */
   accessorId(token: string): Promise<string>;
 }

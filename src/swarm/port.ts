@@ -21,6 +21,7 @@ export function swarmPort(node: SwarmNode, token = ""): SwarmPort {
     state: () => node.state(),
     withToken: (other) => swarmPort(node, other),
     checkHost: async (access) => node.agent.access?.checkHost(token, access),
+    checkSwarm: async (action) => node.agent.access?.checkSwarm(token, action),
     accessorId: async () => (await node.agent.access?.accessorId(token)) ?? "",
     request: (request) => askLeader(node.agent, { backend: backend(), request }),
     init: (request) => oneByOne(() => init(node, request)),

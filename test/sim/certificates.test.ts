@@ -88,7 +88,12 @@ describe("certificates in virtual time", () => {
   it("are renewed halfway, and take a new --cert-expiry at the next renewal", async () => {
     const world = await CertificateWorld.start(4 * HOUR_MS);
     world.lifeMs = HOUR_MS;
-    for (const [minutes, issued] of [[118, 1], [4, 2], [26, 2], [5, 3]] as const) {
+    for (const [minutes, issued] of [
+      [118, 1],
+      [4, 2],
+      [26, 2],
+      [5, 3],
+    ] as const) {
       await world.run(minutes * MINUTE_MS);
       assert.equal(world.issued, issued);
     }
@@ -105,7 +110,10 @@ describe("certificates in virtual time", () => {
       }
     });
 
-  for (const [days, comesBack] of [[170, true], [190, false]] as const)
+  for (const [days, comesBack] of [
+    [170, true],
+    [190, false],
+  ] as const)
     it(`${comesBack ? "are" : "are not"} renewed for a worker that slept for ${days} days`, async () => {
       const world = await CertificateWorld.start(90 * 24 * HOUR_MS);
       world.worker.stall(days * 24 * HOUR_MS + MINUTE_MS);

@@ -27,7 +27,7 @@ export function explainQuery(call: Call, context: RouteContext): Promise<Answer>
   const options = { ...readOptions(call, context), minIndex: 0 };
   limitOf(call);
   return readFound(async () => {
-    const { value, meta } = await ask(call, context, "Query.Resolve", { idOrName: idOrName(call, "/explain"), connect: false, options });
+    const { value, meta } = await ask(call, context, "Query.Resolve", { idOrName: idOrName(call, "/explain"), connect: false, explain: true, options });
     return jsonAnswer(writeExplanation(value.query, meta, levelOf(options.consistency)), effectiveHeaders(meta, options.consistency));
   });
 }

@@ -78,6 +78,16 @@ export class AgentAccess implements AccessPort, HostAccess {
     });
   }
 
+  async checkSwarm(given: string, action: "events" | "membership"): Promise<void> {
+    const may = given === "" ? await this.#own() : await this.authorizer(given);
+    // A worker's own token has only a node identity, and `docker swarm leave` has to work for whoever controls its engine.
+    const managesNode = (given === "" && may.allowsWhole("host", "write")) || may.allows("agent", this.#with.nodeName, "write");
+    withRefusal(may, () => {
+      const isAllowed = action === "events" ? may.allowsWhole("operator", "read") : managesNode || may.allowsWhole("operator", "write");
+      if (!isAllowed) throw new KvorumError("permission-denied", "Permission denied");
+    });
+  }
+
   async accessorId(given: string): Promise<string> {
     try {
       return (given === "" ? await this.#own() : await this.authorizer(given)).accessorId;

@@ -41,6 +41,7 @@ export async function openAccess({ backend, tokens, config, platform }: AccessPa
       read: (method, request) => read(method, tokened(request, tokens.forRequests)),
       execute: (request) => execute(tokened(request, tokens.forRequests)),
       contact,
+      isGuarded: true,
     }),
   };
 }

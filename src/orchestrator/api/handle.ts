@@ -23,7 +23,7 @@ const secrets = fileHandlers("secret");
 const configs = fileHandlers("config");
 
 /** Each path that concerns the cluster. `*` stands for what the path names. */
-const HANDLERS: Readonly<Record<string, Handler>> = {
+export const HANDLERS: Readonly<Record<string, Handler>> = {
   "GET /info": clusterInfo,
   "GET /swarm": inspectSwarm,
   "POST /swarm/update": updateSwarm,

@@ -60,7 +60,7 @@ export class Access {
   }
 
   #requester(token: string): Requester {
-    return { may: this.tokens.authorizer(token), state: this.#state, needsKeyList: this.settings.needsKeyList };
+    return { may: this.tokens.authorizer(token), tokens: this.tokens, state: this.#state, needsKeyList: this.settings.needsKeyList };
   }
 }
 

@@ -6,6 +6,8 @@ import type { StateStore } from "../../state/index.ts";
 /** Whoever asks: what the token may do, and the state that some rules look at. */
 export interface Requester {
   readonly may: Authorizer;
+  /** For a prepared query that runs with a token of its own. */
+  readonly tokens: { authorizer(secret: string): Authorizer };
   readonly state: StateStore;
   /** `acl.enable_key_list_policy`. */
   readonly needsKeyList: boolean;

@@ -11,6 +11,7 @@ import {
   visibleAcl,
   visibleChecks,
   visibleDump,
+  visibleExecution,
   visibleInstances,
   visibleNodeServices,
   visibleNodes,
@@ -70,7 +71,10 @@ export const GATES: { readonly [M in MethodName]: Gate<M> } = {
   "Query.Delete": { enter: (requester, { id }) => checkQuery(requester, undefined, id) },
   "Query.Get": { show: (requester, query) => visibleQuery(requester, query) ?? deny() },
   "Query.List": { show: (requester, queries) => queries.map((query) => visibleQuery(requester, query)).filter((query) => query !== undefined) },
-  "Query.Resolve": { show: (requester, { query, instances }) => ({ query, instances: visibleInstances(requester, instances) }) },
+  "Query.Resolve": {
+    show: (requester, found, { explain }) =>
+      explain === true ? { query: visibleQuery(requester, found.query) ?? deny(), instances: [] } : visibleExecution(requester, found),
+  },
   "Query.Instances": { show: (requester, found) => ({ ...found, instances: visibleInstances(requester, found.instances) }) },
   "Query.Execute": OPEN, // made of the two before
   "Acl.Read": { enter: ({ may }) => need(may.allowsWhole("acl", "read")), show: visibleAcl },
@@ -97,13 +101,13 @@ export const GATES: { readonly [M in MethodName]: Gate<M> } = {
   "Swarm.RenewToken": { enter: checkTokenRenewal },
   "Swarm.Assignments": { enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write") },
   "Swarm.Networks": { enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write") },
-  "Swarm.Attach": { enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write") },
-  "Swarm.NameAttached": { enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write") },
-  "Swarm.Detach": { enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write") },
-  "Swarm.TellLogs": { enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write") },
+  "Swarm.Attach": { enter: checkKnownNode },
+  "Swarm.NameAttached": { enter: checkKnownNode },
+  "Swarm.Detach": { enter: checkKnownNode },
+  "Swarm.TellLogs": { enter: checkKnownNode },
   "Swarm.TakeLogs": operatorRead,
-  "Swarm.Traffic": { enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write") },
-  "Swarm.Retire": { enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write") },
+  "Swarm.Traffic": { enter: checkKnownNode },
+  "Swarm.Retire": { enter: checkTaskOwner },
   "Swarm.Services": operatorRead,
   "Swarm.Tasks": operatorRead,
   "Swarm.Nodes": operatorRead,
@@ -159,7 +163,18 @@ function readsSwarm({ method, path }: EngineRequest): boolean {
   return (method === "GET" || method === "HEAD") && path !== "/swarm/unlockkey";
 }
 
-/** An agent of the swarm speaks for its own node. */
+/** The node that runs the task decides, whichever node the request names. */
+function checkTaskOwner(requester: Requester, { nodeId, taskId }: { readonly nodeId: string; readonly taskId: string }): void {
+  checkKnownNode(requester, { nodeId: requester.state.swarm.view().tasks.get(taskId)?.nodeId ?? nodeId });
+}
+
+/** For methods that work without looking the node up: an invented ID must not open them. */
+function checkKnownNode({ may, state }: Requester, { nodeId }: { readonly nodeId: string }): void {
+  const name = state.swarm.view().nodes.get(nodeId)?.agentName;
+  need(name === undefined ? may.allowsWhole("operator", "write") : may.allows("node", name, "write"));
+}
+
+/** An agent of the swarm speaks for its own node. An unknown ID passes, so that a removed node learns of its removal. */
 function checkSwarmNode({ may, state }: Requester, nodeId: string, access: "read" | "write"): void {
   const name = state.swarm.view().nodes.get(nodeId)?.agentName;
   if (name !== undefined) need(may.allows("node", name, access));

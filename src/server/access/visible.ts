@@ -7,6 +7,7 @@ import type {
   EngineResponse,
   NodeWithAll,
   PreparedQuery,
+  QueryResolved,
   ServiceInstance,
   ServiceWithNode,
 } from "../../model/index.ts";
@@ -60,6 +61,12 @@ export function visibleQuery({ may }: Requester, query: PreparedQuery): Prepared
   const hasPrefix = query.name !== "" || query.template.type !== "";
   if (!manages && !(hasPrefix && may.allows("query", query.name, "read"))) return undefined;
   return manages || query.token === "" ? query : { ...query, token: "<hidden>" };
+}
+
+/** A query with a token finds what that token may see, whoever executes it (Consul api-docs, prepared queries). The token stays on the servers. */
+export function visibleExecution(requester: Requester, { query, instances }: QueryResolved): QueryResolved {
+  const may = query.token === "" ? requester.may : requester.tokens.authorizer(query.token);
+  return { query: { ...query, token: "" }, instances: visibleInstances({ ...requester, may }, instances) };
 }
 
 /** Secrets are shown to those alone who may change them. */

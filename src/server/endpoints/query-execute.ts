@@ -61,9 +61,9 @@ export class QueryExecutions {
 
   /** From the state at hand, as old as it may be; `undefined` when other datacenters would have to be asked. Throws `not-found`. */
   now(request: Request, contact: Omit<ReadMeta, "index">): LocalExecution | undefined {
-    const { state, platform, settings } = this.#context;
+    const { state, platform, settings, access } = this.#context;
     const watch = new WatchSet();
-    const { index, value } = resolveQuery(state, request, watch);
+    const { index, value } = access.guard("Query.Resolve", request, (looked) => resolveQuery(state, request, looked))(watch);
     const { query } = value;
     if (value.instances.length === 0 && this.#failoverOf(query).length > 0) return undefined;
     const { datacenter } = settings;
@@ -77,9 +77,10 @@ export class QueryExecutions {
   async #elsewhere(here: QueryFound, { query }: QueryResolved, request: Request): Promise<Omit<QueryExecution, "meta">> {
     let found = here;
     let failovers = 0;
+    const token = this.#context.state.queries.get(query.id).value?.token || request.options.token;
     for (const datacenter of this.#failoverOf(query)) {
       failovers++;
-      const options = { ...request.options, datacenter, minIndex: 0, filter: "" };
+      const options = { ...request.options, token, datacenter, minIndex: 0, filter: "" };
       try {
         const there = await this.#datacenters?.of(datacenter).call("Query.Instances", { query, connect: request.connect, options });
         if (there === undefined) continue;

@@ -7,6 +7,7 @@ import { type Answer, jsonAnswer, metaHeaders, plainAnswer, TRUE } from "../../a
 import { decodeBody, jsonBody } from "../../body.ts";
 import type { Call } from "../../call.ts";
 import { badRequest } from "../../errors.ts";
+import { need } from "../../guarded-agent.ts";
 import { ask, READ_PARAMETERS, readAnswer, readOptions, WRITE_PARAMETERS, writeOptions } from "../../reads.ts";
 import { NO_BODY, pathPart, type Route, type RouteContext } from "../../route.ts";
 import { aclRoute, rowsOf } from "./shared.ts";
@@ -108,7 +109,11 @@ export const legacyRoutes: readonly Route[] = [
     parameters: [],
     body: jsonBody("The rules, as they are"),
     answers: { 200: "The rules", 400: "They cannot be read" },
-    handle: (call) => translated(call.body.toString("utf8")),
+    handle: async (call, { access }) => {
+      const may = await access.authorizer(call.token);
+      need(may, may.allowsWhole("acl", "read"));
+      return translated(call.body.toString("utf8"));
+    },
   }),
   aclRoute({
     method: "GET",

@@ -1,4 +1,5 @@
 import { type ByteString, byteStringToUtf8 } from "../base/byte-string.ts";
+import { PrefixTree } from "./prefix-tree.ts";
 import type { Access, NamedResource, NamedRule, PolicyRules, WholeResource } from "./rules.ts";
 
 /** Whoever asks for something: allowed or not, with the default policy settled. */
@@ -76,29 +77,26 @@ export function authorizerOf(
   };
 }
 
-/** The rules of one resource. A look-up costs one try for each length that any prefix has, however many rules there are. */
+/** The rules of one resource. A look-up costs one pass over the name, however many rules there are. */
 class RuleTable {
   readonly #exact = new Map<string, Access>();
   readonly #prefixes = new Map<string, Access>();
-  /** Lengths of the prefixes, longest first. */
-  #lengths: number[] = [];
+  readonly #tree = new PrefixTree<Access>();
 
   add({ name, isPrefix }: Pick<NamedRule, "name" | "isPrefix">, access: Access): void {
     const rules = isPrefix ? this.#prefixes : this.#exact;
-    rules.set(name, stronger(rules.get(name), access));
-    if (isPrefix && !this.#lengths.includes(name.length)) this.#lengths = [...this.#lengths, name.length].sort((a, b) => b - a);
+    const joined = stronger(rules.get(name), access);
+    rules.set(name, joined);
+    if (isPrefix) this.#tree.set(name, joined);
   }
 
   find(name: string): Access | undefined {
-    return this.#exact.get(name) ?? this.findPrefix(name);
+    // Even an empty map would hash the name.
+    return (this.#exact.size === 0 ? undefined : this.#exact.get(name)) ?? this.findPrefix(name);
   }
 
   findPrefix(name: string): Access | undefined {
-    for (const length of this.#lengths) {
-      const rule = length > name.length ? undefined : this.#prefixes.get(name.slice(0, length));
-      if (rule !== undefined) return rule;
-    }
-    return undefined;
+    return this.#tree.longest(name);
   }
 
   allWritableUnder(prefix: string): boolean {

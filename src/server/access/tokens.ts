@@ -32,13 +32,17 @@ interface Known {
 
 /** What each token may do, from the state at hand. Kept until tokens, policies or roles change, so that a request costs one look-up. */
 export class Tokens {
-  readonly #state: Pick<StateStore, "acl" | "generation">;
+  readonly #state: Pick<StateStore, "acl" | "generation" | "lastIndex">;
   readonly #settings: AccessSettings;
   readonly #wall: () => number;
   readonly #known = new Map<string, Known>();
-  #asOf = "";
+  #asOf = { generation: -1, lastIndex: -1, decisionIndex: -1 };
 
-  constructor(options: { readonly state: Pick<StateStore, "acl" | "generation">; readonly settings: AccessSettings; readonly wall: () => number }) {
+  constructor(options: {
+    readonly state: Pick<StateStore, "acl" | "generation" | "lastIndex">;
+    readonly settings: AccessSettings;
+    readonly wall: () => number;
+  }) {
     this.#state = options.state;
     this.#settings = options.settings;
     this.#wall = options.wall;
@@ -55,16 +59,22 @@ export class Tokens {
   }
 
   #resolve(secret: string): Known {
-    const { acl, generation } = this.#state;
-    const asOf = `${generation}.${acl.decisionIndex}`;
-    if (asOf !== this.#asOf) this.#known.clear();
-    this.#asOf = asOf;
+    this.#dropOutdated();
     const shown = secret === "" ? ANONYMOUS_SECRET : secret;
     const known = this.#known.get(shown) ?? this.#look(shown);
     const { token } = known;
     if (token?.expiresAt !== undefined && token.expiresAt <= this.#wall()) throw unknownToken();
-    this.#known.set(shown, known);
     return known;
+  }
+
+  /** Runs for every request, so the tables are consulted only after a write. */
+  #dropOutdated(): void {
+    const { generation, lastIndex } = this.#state;
+    const before = this.#asOf;
+    if (generation === before.generation && lastIndex === before.lastIndex) return;
+    const { decisionIndex } = this.#state.acl;
+    if (generation !== before.generation || decisionIndex !== before.decisionIndex) this.#known.clear();
+    this.#asOf = { generation, lastIndex, decisionIndex };
   }
 
   #look(secret: string): Known {
@@ -72,6 +82,8 @@ export class Tokens {
     if (token === undefined && secret !== ANONYMOUS_SECRET) throw unknownToken();
     const { defaultPolicy, needsHost = false, datacenter } = this.#settings;
     const grants = token === undefined ? NO_GRANTS : grantsOf(this.#state, token, datacenter);
-    return { token, may: authorizerFor(grants, defaultPolicy, { needsHost }) };
+    const known = { token, may: authorizerFor(grants, defaultPolicy, { needsHost }) };
+    this.#known.set(secret, known);
+    return known;
   }
 }

@@ -5,7 +5,7 @@
 // Consul's command line and API, both are measured in one run, their rounds alternating, and the ratio is printed: ours by theirs.
 // With the path of etcd the section `keys` has a column for it.
 // Sections: rates, costs, keys, waiting, locks, failover, start, gossip, million, growth-keys, growth-services, growth-sessions, growth-values,
-// discovery, flips, agents, dns, planning, scheduling, traffic, lost-requests, encryption. What is measured is told at the head of each section's file in scripts/bench/.
+// discovery, flips, agents, dns, planning, scheduling, traffic, lost-requests, encryption, policies. What is measured is told at the head of each section's file in scripts/bench/.
 import { writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
@@ -27,6 +27,7 @@ import { benchLocks } from "./bench/locks.ts";
 import { benchLostRequests } from "./bench/lost-requests.ts";
 import { benchMillion } from "./bench/million.ts";
 import { benchPlanning } from "./bench/planning.ts";
+import { benchPolicies } from "./bench/policies.ts";
 import { benchRates } from "./bench/rates.ts";
 import { benchScheduling } from "./bench/scheduling.ts";
 import { benchStart } from "./bench/start.ts";
@@ -53,6 +54,7 @@ const SECTIONS: Readonly<Record<string, (bench: Bench) => Promise<void>>> = {
   traffic: benchTraffic,
   "lost-requests": benchLostRequests,
   encryption: benchEncryption,
+  policies: benchPolicies,
 };
 
 const { values: options } = parseArgs({

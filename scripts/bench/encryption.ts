@@ -4,37 +4,30 @@ import { join } from "node:path";
 import { Cluster } from "../../test/support/cluster.ts";
 import { removeFolder, scratchFolder } from "../../test/support/processes.ts";
 import { PROGRAM } from "../../test/support/programs.ts";
-import { alternate, type Bench } from "./contestants.ts";
-import { processorMs } from "./costs.ts";
+import type { Bench } from "./contestants.ts";
+import { measureOverhead } from "./overhead.ts";
 
-const VALUE_BYTES = 100;
-const KEYS = 10_000;
+const CONFIG = { log_level: "err", limits: { http_max_conns_per_client: 1000 } };
 
 /** What an encrypted data directory costs a write: two lone servers of ours in turn, one with `data_key_file` and one without. */
-export async function benchEncryption({ rounds, seconds, loader, figures, contestants: [ours] }: Bench): Promise<void> {
+export async function benchEncryption(bench: Bench): Promise<void> {
+  const program = bench.contestants[0]?.program ?? PROGRAM;
   const folder = scratchFolder("encryption");
   const keyFile = join(folder, "key");
   writeFileSync(keyFile, randomBytes(32).toString("base64"));
-  const clusters: { readonly name: string; readonly cluster: Cluster }[] = [];
-  const limits = { http_max_conns_per_client: 1000 };
   try {
-    for (const [name, config] of [
-      ["plain", {}],
-      ["encrypted", { data_key_file: keyFile }],
-    ] as const)
-      clusters.push({ name, cluster: await Cluster.form({ servers: 1, program: ours?.program ?? PROGRAM, config: { log_level: "err", limits, ...config } }) });
-    for (const connections of [1, 64])
-      await alternate(rounds + 1, clusters, async ({ name, cluster }, round) => {
-        const { address: host } = await cluster.leader();
-        const before = processorMs(cluster.servers);
-        const { count, perSecond } = await loader.run({ host, operation: "put", query: "", connections, seconds, valueBytes: VALUE_BYTES, keys: KEYS });
-        if (round === 0) return; // to warm up
-        const label = `put, ${connections} connection${connections === 1 ? "" : "s"}, ${name}`;
-        figures.add(0, label, "a second", "more", perSecond);
-        figures.add(0, `${label}: processor time for one`, "µs", "less", ((processorMs(cluster.servers) - before) * 1000) / count);
-      });
+    for (let round = 0; round < bench.rounds; round++) {
+      await using plain = await Cluster.form({ servers: 1, program, config: CONFIG });
+      await using encrypted = await Cluster.form({ servers: 1, program, config: { ...CONFIG, data_key_file: keyFile } });
+      for (const connections of [64, 1]) {
+        const job = { operation: "put", query: "", connections, valueBytes: 100, keys: 10_000 } as const;
+        await measureOverhead(bench, `put, ${connections} connection${connections === 1 ? "" : "s"}`, [
+          { name: "plain", server: await plain.leader(), job },
+          { name: "encrypted", server: await encrypted.leader(), job },
+        ]);
+      }
+    }
   } finally {
-    for (const { cluster } of clusters) await cluster[Symbol.asyncDispose]();
     removeFolder(folder);
   }
 }

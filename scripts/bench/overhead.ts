@@ -1,0 +1,45 @@
+import type { ServerProcess } from "../../test/support/server-process.ts";
+import { alternate, type Bench } from "./contestants.ts";
+import { median } from "./figures.ts";
+import type { LoadJob } from "./load.ts";
+
+/** Short enough that neighbouring turns meet the same load from the rest of the machine. */
+const TURN_SECONDS = 0.2;
+/** Counted in processor time, so that the compiler is done however busy the machine is. */
+const WARM_UP_MS = 2_500;
+
+export interface Variant {
+  readonly name: string;
+  readonly server: ServerProcess;
+  readonly job: Omit<LoadJob, "host" | "seconds">;
+}
+
+/**
+ * Measures one round of what a feature costs: the variants take many short turns, and each turn is compared with the first variant's turn beside it.
+ * Two processes with equal settings differ by a few percent for as long as they live, so each round should have new servers.
+ */
+export async function measureOverhead({ seconds, loader, figures }: Bench, label: string, variants: readonly Variant[]): Promise<void> {
+  for (const { server, job } of variants) {
+    const warmAt = server.process.processorMs() + WARM_UP_MS;
+    while (server.process.processorMs() < warmAt) await loader.run({ ...job, host: server.address, seconds: TURN_SECONDS });
+  }
+  const runs = variants.map((variant) => ({ ...variant, costs: [] as number[], rates: [] as number[] }));
+  await alternate(Math.ceil(seconds / TURN_SECONDS), runs, async ({ name, server, job, costs, rates }) => {
+    const before = server.process.processorMs();
+    const { count, perSecond, errors } = await loader.run({ ...job, host: server.address, seconds: TURN_SECONDS });
+    if (errors > 0) throw new Error(`${errors} requests failed: ${label}, ${name}`);
+    costs.push(((server.process.processorMs() - before) * 1000) / count);
+    rates.push(perSecond);
+  });
+  const [base] = runs;
+  for (const { name, costs, rates } of runs) {
+    figures.add(0, `${label}, ${name}`, "a second", "more", median(rates));
+    figures.add(0, `${label}, ${name}: processor time for one`, "µs", "less", median(costs));
+    if (base === undefined || name === base.name) continue;
+    figures.add(0, `${label}, ${name}: processor time against ${base.name}`, "% more", "less", percentMore(costs, base.costs));
+  }
+}
+
+function percentMore(values: readonly number[], base: readonly number[]): number {
+  return 100 * (median(values.map((value, turn) => value / (base[turn] ?? Number.NaN))) - 1);
+}

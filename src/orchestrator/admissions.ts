@@ -106,11 +106,13 @@ function decide(
   const { cluster } = view;
   if (cluster === undefined) throw new KvorumError("unavailable", "The cluster is still starting");
   const newcomer = admission.secret !== "";
-  const role = newcomer ? roleOfSecret(cluster, admission.secret) : roleOfMember(context, cluster, admission);
+  const { role, agentName } = newcomer
+    ? { role: roleOfSecret(cluster, admission.secret), agentName: admission.agentName }
+    : asMember(context, cluster, admission);
   if (newcomer) refuseTakenId(known, admission, role);
   const own = newcomer ? undefined : known[0];
   if (own === undefined) {
-    const node = newNode(context, admission, role);
+    const node = newNode(context, { ...admission, agentName }, role);
     return { node, changes: [...known.map(({ id }) => removal(id)), { table: "nodes", seen: 0, put: node }] };
   }
   const node = { ...own, managerAddress: admission.managerAddress, status: statusAgain(own) };
@@ -137,12 +139,13 @@ function sameSecret(given: string, wanted: string): boolean {
   return a.length === b.length && timingSafeEqual(a, b);
 }
 
-function roleOfMember(context: OrchestratorContext, cluster: ClusterRow, { agentId }: Admission): NodeRole {
+/** The pool tells its name, not the caller: the name decides which tokens may speak for the node. */
+function asMember(context: OrchestratorContext, cluster: ClusterRow, { agentId }: Admission): { readonly role: NodeRole; readonly agentName: string } {
   if (cluster.removedAgents?.[agentId] !== undefined)
     throw new KvorumError("permission-denied", "This node was removed from the swarm: let it leave, then join with a token");
   const member = context.members().find(({ id, status }) => id === agentId && status === "alive");
   if (member === undefined) throw new KvorumError("unavailable", "This agent is not yet known as a member");
-  return member.server ? "manager" : "worker";
+  return { role: member.server ? "manager" : "worker", agentName: member.name };
 }
 
 function nodesOfAgents(view: SwarmView, agentIds: ReadonlySet<string>): ReadonlyMap<string, readonly NodeRow[]> {

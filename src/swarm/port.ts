@@ -23,7 +23,7 @@ export function swarmPort(node: SwarmNode, token = ""): SwarmPort {
     checkHost: async (access) => node.agent.access?.checkHost(token, access),
     checkSwarm: async (action) => node.agent.access?.checkSwarm(token, action),
     accessorId: async () => (await node.agent.access?.accessorId(token)) ?? "",
-    request: (request) => askLeader(node.agent, { backend: backend(), request }),
+    request: (request) => askLeader(node.agent, { backend: backend(), request, token }),
     init: (request) => oneByOne(() => init(node, request)),
     join: (request) => oneByOne(() => join(node, request)),
     leave: (options) => oneByOne(() => leave(node, options)),
@@ -38,13 +38,14 @@ export function swarmPort(node: SwarmNode, token = ""): SwarmPort {
 /** Without a leader a manager lists the networks that it knows of: those of its engine, which stand in the same list, are there all the same. */
 async function askLeader(
   agent: SwarmNode["agent"],
-  { backend, request }: { readonly backend: Backend; readonly request: EngineRequest },
+  { backend, request, token }: { readonly backend: Backend; readonly request: EngineRequest; readonly token: string },
 ): Promise<EngineResponse> {
   try {
     return await backend.call("Swarm.Request", { request, options: WRITE });
   } catch (error) {
     const isList = request.method === "GET" && request.path === "/networks";
     if (!isList || !("raft" in agent) || !(error instanceof KvorumError) || error.code !== "no-leader") throw error;
+    await agent.access?.checkSwarm(token, "events"); // the same permission as for any look at the swarm
     return listNetworks({ view: agent.state.swarm.view(), query: new URLSearchParams(request.query) });
   }
 }

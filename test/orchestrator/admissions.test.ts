@@ -29,6 +29,14 @@ describe("agents that join together", () => {
     );
   });
 
+  it("get the name that they have in the pool when they come without a join token", async () => {
+    await using swarm = new FakeSwarm();
+    swarm.addCluster();
+    swarm.sight("member", "alive");
+    const { nodeId } = await new Admissions(swarm.context, new SerialQueue(10)).take(ask("member", { secret: "", agentName: "another" }));
+    assert.equal(swarm.view.nodes.get(nodeId)?.agentName, "member");
+  });
+
   it("are one node when they are one agent that asks twice", async () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();

@@ -20,8 +20,19 @@ const OWN = ["/v1/agent/", "/v1/event/", "/debug/"];
 
 /** Lets a route answer, what is the agent's own only as far as the token of the request goes. */
 export function handle(route: Route, call: Call, context: RouteContext): Soon<Answer> {
-  if (!context.config.accessControl || !OWN.some((path) => route.path.startsWith(path))) return route.handle(call, context);
+  if (!context.config.accessControl || !isOwn(route)) return route.handle(call, context);
   return handleGuarded(route, call, context);
+}
+
+/** Asked for every request, so the answer is kept. */
+const ownRoutes = new WeakMap<Route, boolean>();
+
+function isOwn(route: Route): boolean {
+  const known = ownRoutes.get(route);
+  if (known !== undefined) return known;
+  const own = OWN.some((path) => route.path.startsWith(path));
+  ownRoutes.set(route, own);
+  return own;
 }
 
 async function handleGuarded(route: Route, call: Call, context: RouteContext): Promise<Answer> {

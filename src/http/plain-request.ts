@@ -1,3 +1,4 @@
+import { flatString } from "../base/flat-string.ts";
 import { acceptsGzip } from "./gzip.ts";
 import { isHost } from "./head.ts";
 import { EXPRESS_HEAD_BYTES } from "./limits.ts";
@@ -32,7 +33,7 @@ export class PlainHeaders {
       const value = parts[2] ?? "";
       if (names.includes(name) || !isPlain(name, value)) return undefined;
       names.push(name);
-      values.push(value);
+      values.push(flatString(value));
     }
     if (!names.includes("host")) return undefined;
     const length = values[names.indexOf("content-length")];

@@ -1,5 +1,6 @@
 import { type ByteString, byteStringToBytes } from "../../base/byte-string.ts";
 import { BadRequestError, KvorumError } from "../../base/errors.ts";
+import { flatString } from "../../base/flat-string.ts";
 import { after, type Soon } from "../../base/later.ts";
 import type { KeyRange } from "../../model/index.ts";
 import { KvLists, type KvWrite, type ResponseOf, writeKeys, writeOneKvEntry } from "../../model/index.ts";
@@ -53,7 +54,7 @@ function kvRead(call: Call, context: RouteContext): Soon<Answer> {
     const range = rangeOf(call);
     return after(askSoon(call, context, "KV.List", { prefix: rest, ...(range && { range }), options }), (found) => listAnswer(rest, found, range));
   }
-  return after(askSoon(call, context, "KV.Get", { key: rest, options }), query.has("raw") ? rawAnswer : entryAnswer);
+  return after(askSoon(call, context, "KV.Get", { key: flatString(rest), options }), query.has("raw") ? rawAnswer : entryAnswer);
 }
 
 /** Mostly a script's end of line that has got into the name by mistake. */

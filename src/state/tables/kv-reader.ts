@@ -1,6 +1,5 @@
 import type { ByteString } from "../../base/byte-string.ts";
 import { prefixEnd } from "../../base/cow-tree.ts";
-import { flatString } from "../../base/flat-string.ts";
 import type { KeyRange, KvEntry, KvWrite } from "../../model/index.ts";
 import { type Indexed, indexed } from "../indexed.ts";
 import type { Reading } from "../reading.ts";
@@ -27,7 +26,7 @@ export class KvReader {
   }
 
   get(key: ByteString, watch?: WatchSet): Indexed<KvEntry | undefined> {
-    const entry = this.#from.tables.kv.rows.get(flatString(key));
+    const entry = this.#from.tables.kv.rows.get(key);
     if (entry === undefined) {
       this.#watchMissing(key, watch);
       return indexed(this.#tableIndex(), undefined);

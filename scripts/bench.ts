@@ -3,13 +3,13 @@
 // Prints a table of what was measured on this machine after each section and all of it at the end, each line the median of its rounds. With the path
 // of another executable that has
 // Consul's command line and API, both are measured in one run, their rounds alternating, and the ratio is printed: ours by theirs.
-// With the path of etcd the section `keys` has a column for it.
+// With the path of etcd the section `keys` has a column for it. Without these options Consul and etcd take part where they are installed; `none` leaves one out.
 // Sections: rates, costs, keys, waiting, locks, failover, start, gossip, million, growth-keys, growth-services, growth-sessions, growth-values,
 // discovery, flips, agents, dns, planning, scheduling, traffic, lost-requests, encryption, policies. What is measured is told at the head of each section's file in scripts/bench/.
-import { writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
-import { PROGRAM } from "../test/support/programs.ts";
+import { PROGRAM, peer } from "../test/support/programs.ts";
 import { benchAgents } from "./bench/agents.ts";
 import type { Bench } from "./bench/contestants.ts";
 import { benchCosts } from "./bench/costs.ts";
@@ -71,7 +71,8 @@ const { values: options } = parseArgs({
   },
 });
 
-const programs = [options.program, ...(options.peer === undefined ? [] : [options.peer])];
+const peerProgram = programOf(options.peer, peer("usr/bin/consul"));
+const programs = [options.program, ...(peerProgram === undefined ? [] : [peerProgram])];
 const contestants = programs.map((program, at) => ({ at, name: at === 0 && program === PROGRAM ? "kvorum" : (program.split("/").at(-1) ?? program), program }));
 const chosen = options.only?.split(",") ?? Object.keys(SECTIONS);
 const figures = new Figures();
@@ -80,7 +81,7 @@ const names = contestants.map(({ name }) => name);
   using loader = new Loader();
   const bench: Bench = {
     contestants,
-    etcd: options.etcd,
+    etcd: programOf(options.etcd, "/usr/bin/etcd"),
     figures,
     loader,
     rounds: Number(options.rounds),
@@ -106,3 +107,8 @@ console.log(
 if (chosen.length > 1) printTable(figures.all(), names);
 if (options.json !== undefined) writeFileSync(options.json, `${JSON.stringify({ contestants, figures: figures.all() }, undefined, 2)}\n`);
 process.exit(0);
+
+function programOf(given: string | undefined, installed: string | undefined): string | undefined {
+  if (given !== undefined) return given === "none" ? undefined : given;
+  return installed !== undefined && existsSync(installed) ? installed : undefined;
+}

@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { Cluster } from "../../test/support/cluster.ts";
 import { PROGRAM } from "../../test/support/programs.ts";
 import type { ServerProcess } from "../../test/support/server-process.ts";
+import { until } from "../../test/support/until.ts";
 import type { Bench } from "./contestants.ts";
 import { fill, keyName } from "./fill.ts";
 import { measureOverhead, type Variant } from "./overhead.ts";
@@ -23,6 +24,14 @@ export async function benchPolicies(bench: Bench): Promise<void> {
     await using guarded = await Cluster.form({ servers: 1, program, config: { ...CONFIG, acl } });
     for (const cluster of [open, guarded]) await fill(await cluster.leader(), "load", KEYS);
     const job = readsWith(await createToken(await guarded.leader()));
+    // Both start anew: otherwise one's code is compiled for the requests that wrote the policies too.
+    for (const { servers } of [open, guarded]) {
+      for (const server of servers) {
+        await server.stop();
+        server.start();
+        await until("it has its keys", () => server.api.get(keyName("load", 0)));
+      }
+    }
     await measureOverhead(bench, "get", [
       { name: "no access control", server: await open.leader(), job },
       { name: "1,000 policies", server: await guarded.leader(), job },

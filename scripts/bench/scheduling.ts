@@ -51,7 +51,7 @@ export async function benchScheduling({ figures, nodes }: Bench): Promise<void> 
   const more = Math.round(tasks / 20);
   note(`${more} tasks more, the leader killed meanwhile, until all run`, "s", (await run.measure(() => scaleWithoutLeader(run, more))).seconds);
   note("a global service on top, until it runs everywhere", "s", (await run.measure(() => addGlobal(run, nodes - lost))).seconds);
-  note("all services removed, until no task is left", "s", (await run.measure(() => removeAll(run))).seconds);
+  note("all services removed, until no task runs", "s", (await run.measure(() => removeAll(run))).seconds);
 }
 
 async function create(run: SwarmRun, tasks: number): Promise<void> {
@@ -120,8 +120,4 @@ async function scaleWithoutLeader(run: SwarmRun, tasks: number): Promise<void> {
 async function removeAll(run: SwarmRun): Promise<void> {
   for (const { ID } of await run.services()) await run.ask("DELETE", `services/${ID}`);
   await run.agentsRun((running) => running === 0);
-  // Nobody can say of lost nodes that their tasks have ended, so these stay in the list.
-  const lost = new Set((await run.nodes()).flatMap(({ ID, Status }) => (Status.State === "ready" ? [] : [ID])));
-  const tasks = async (): Promise<readonly { readonly NodeID?: string }[]> => (await run.get("tasks")) as readonly { readonly NodeID?: string }[];
-  await run.eventually("no task is left", async () => (await tasks()).every(({ NodeID = "" }) => lost.has(NodeID)));
 }

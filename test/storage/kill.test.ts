@@ -6,6 +6,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { DataEncryption, openDataFolder, openLevel } from "../../src/storage/index.ts";
+import { until } from "../support/until.ts";
 import { assertEntries, Bench, chanceOf, commands } from "./fixture.ts";
 
 const ROUNDS = 4;
@@ -48,6 +49,36 @@ describe("storage of a process that is killed (kill -9)", () => {
       assert.ok((entries.at(-1)?.index ?? 0) >= least, `acknowledged up to ${least}, found up to ${entries.at(-1)?.index}`);
       assert.ok(entries.every((entry, at) => entry.index === at + 1));
     }
+  });
+});
+
+describe("encryption that is turned off, on and off again while the log is written anew", () => {
+  it("keeps the key in between until the log has been written once more", async () => {
+    await using bench = await Bench.create();
+    const { platform, folder } = bench;
+    const keyFile = join(folder, "key");
+    await writeFile(keyFile, randomBytes(32).toString("base64"));
+    const encryption = await DataEncryption.open({ platform, folder, keyFile });
+    const use = async (file: string): Promise<void> => (await encryption.prepare(file))();
+    let record = encryption.keys.seal("log", Buffer.from("entry"));
+    const writeAnew = (): void => {
+      record = encryption.keys.seal("log", encryption.keys.open("log", record) ?? Buffer.from("lost"));
+    };
+    let isInterrupted = false;
+    using _log = encryption.attach({
+      async encryptAnew() {
+        if (encryption.keys.current !== 0 || isInterrupted) return writeAnew();
+        isInterrupted = true;
+        await use(keyFile);
+        writeAnew();
+        await use("");
+      },
+    });
+    await using _owned = await encryption.own();
+
+    await use("");
+    await until("the keys are forgotten", () => encryption.keys.isEmpty);
+    assert.deepEqual([isInterrupted, record.toString()], [true, "entry"]);
   });
 });
 

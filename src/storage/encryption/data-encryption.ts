@@ -224,11 +224,13 @@ export class DataEncryption {
   async #encryptAnew(signal: AbortSignal): Promise<void> {
     const { folder, platform } = this.#options;
     const { current } = this.keys;
+    const begunWith = this.#stored;
     await this.#encryptedFiles.encryptAnew(signal);
     if (this.#log !== undefined) await this.#log.encryptAnew(signal);
     else if ((await platform.files.list(join(folder, "raft", "log"))).length > 0) return; // it is about to be read
     const done = this.#turn.then(async () => {
-      if (signal.aborted || this.keys.current !== current) return;
+      // Not by the number: plain text is 0 again after a key in between, with which something may have been written.
+      if (signal.aborted || this.#stored !== begunWith) return;
       const key = this.#plain?.get(current);
       await this.#store(new Map(key === undefined ? [] : [[current, key]]), {
         holder: this.#stored?.holder ?? "anybody",

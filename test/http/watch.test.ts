@@ -137,10 +137,10 @@ describe("many reads on one connection", () => {
       keys.write("a", 9);
     };
     await follow(port, "/v1/watch?on=kv/a", { count: 1, onTold });
-    while (keys.waiting.size > 0) await turns(1);
+    while (clock.beats.size > 0) await turns(1);
     assert.equal(clock.held?.length, 1);
     for (const send of clock.held ?? []) send();
-    assert.equal(clock.beats.size, 0);
+    assert.deepEqual([clock.beats.size, keys.waiting.size], [0, 0]);
   });
 
   it("tell once that a read is refused, and what is blocked stays so", async () => {

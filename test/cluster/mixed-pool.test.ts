@@ -235,7 +235,7 @@ describe("a pool of Kvorum's agents, real Consul agents and a real serf agent, e
     await pool.see(NAMES, "alive", NAMES);
     await pool.catalog({ passing: NAMES });
     const since = log().slice(from);
-    assert.match(since, /This process stood still/);
+    assert.match(since, /Event loop was blocked/);
     assert.doesNotMatch(since, /Member failed.*name=(?!c2)/, "who stood still accuses nobody");
   });
 

@@ -15,7 +15,7 @@ const LEADING_SPREAD = /\{(?=\s+\.\.\.[\w$(!{])(?!\s+\.\.\.[\w$]+\s*\})/g;
 /** `packages` are those that are not built in. An `import` or `export` that is not understood stays, and V8 refuses the script. */
 export function scriptOf(module, packages) {
   const imports = [];
-  const body = module
+  const body = withSharedShapes(module)
     .replace(IMPORT, (statement, whole, all, names, from) => {
       const isPart = from.startsWith("./");
       if (!(isPart || isBuiltin(from) || packages.includes(from))) return statement; // an example in a text
@@ -25,11 +25,15 @@ export function scriptOf(module, packages) {
       return statement.replace(/[^\n]+/g, "");
     })
     .replace(/\bimport\("([^"]+)"\)/g, (_, from) => `__later("${partName(from)}")`)
-    .replace(LEADING_SPREAD, "{ ...null,")
     .replace(EXPORT, (_, names) => `return {${names.replace(/^(\s*)([\w$]+)(?: as ([\w$]+))?/gm, (_, space, own, as) => `${space}${as ?? own}: ${own}`)}};`);
   return body
     .replace(HEAD, () => `(function (__load, __later, require, __url) { "use strict"; ${imports.join(" ")}`)
     .replace(/(\n\/\/# sourceMappingURL=.*)?\s*$/, (map) => `\n})${map}`);
+}
+
+/** Rewrites leading spreads, so that the objects made by one literal share a hidden class. */
+export function withSharedShapes(module) {
+  return module.replace(LEADING_SPREAD, "{ ...null,");
 }
 
 /** The name of the file of a module that the bundle names as `./name.js`; that of a package as it is. */

@@ -1,3 +1,7 @@
+import { once } from "node:events";
+import { connect } from "node:net";
+import { encodeStream } from "../../../src/gossip/wire/envelope.ts";
+import { parseAddress } from "../../../src/platform/index.ts";
 import { BroadcastQueue } from "../../../src/gossip/core/broadcasts.ts";
 import type { Address, DatagramMessage, IndirectPing, Ping, PushPull, PushPullNode, StreamMessage } from "../../../src/gossip/core/index.ts";
 import { expectedConfirmations, LAN } from "../../../src/gossip/core/timing.ts";
@@ -74,7 +78,16 @@ export class CrowdPool {
     this.#byName.set(name, member);
     this.#byAddress.set(addressText(member.address), member);
     const [server, self] = [this.#servers[this.#members.length % this.#servers.length], listOf([member], true)];
-    if (server !== undefined) await insist(() => transport.request(server.address, self, JOIN_TIMEOUT_MS));
+    if (server !== undefined) await insist(() => this.#introduce(server.address, self));
+  }
+
+  /** Sends a member's state and receives the server's. The answer is not decoded: the members know each other already. */
+  async #introduce(server: Address, state: PushPull): Promise<void> {
+    const { compress, keyring } = this.#parts;
+    const socket = connect({ ...parseAddress(addressText(server)), signal: AbortSignal.timeout(JOIN_TIMEOUT_MS) });
+    socket.write(encodeStream(state, { compress, sealing: keyring.sealing }));
+    await once(socket.resume(), "close");
+    if (socket.bytesRead === 0) throw new Error("The server closed the stream without an answer");
   }
 
   /** It is gone without a word. */

@@ -39,8 +39,8 @@ export class SwarmRun implements AsyncDisposable {
 
   private constructor(cluster: Cluster) {
     this.#cluster = cluster;
-    const execArgv = ["--import", "tsx", "--max-old-space-size=8192", "--min-semi-space-size=128", "--max-semi-space-size=128"];
-    this.#crowd = fork(fileURLToPath(new URL("./main.ts", import.meta.url)), [], { execArgv });
+    const execArgv = ["--max-old-space-size=8192", "--min-semi-space-size=128", "--max-semi-space-size=128"];
+    this.#crowd = fork(fileURLToPath(new URL("./start.mjs", import.meta.url)), [], { execArgv });
   }
 
   static async start(): Promise<SwarmRun> {

@@ -42,6 +42,12 @@ export const ENTRY_OVERHEAD_BYTES = 256;
 /** Entries kept behind a snapshot, but not more bytes. Consul's `raft_trailing_logs`. */
 export const TAIL_ENTRIES = 10_240;
 export const TAIL_BYTES = 32 * 1024 * 1024;
+/**
+ * A snapshot that nobody waits for rests so long after each slice, milliseconds: a burst of writes makes it due on all servers at once, and needs their processors.
+ * It goes on at full speed when the log has grown by so many bytes meanwhile.
+ */
+export const SNAPSHOT_REST_MS = 50;
+export const SNAPSHOT_HURRY_BYTES = 16 * 1024 * 1024;
 /** After a snapshot that failed, milliseconds until the next attempt: a full disk is not to be written to without end. */
 export const SNAPSHOT_RETRY_MS = 30_000;
 /** Bytes asked of a stored snapshot at once while restoring. */

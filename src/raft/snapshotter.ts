@@ -1,9 +1,17 @@
 import { passBugs } from "../base/assert.ts";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import type { Index } from "../base/ids.ts";
-import type { Clock, Logger, MonotonicMs } from "../platform/index.ts";
+import { type Clock, type Logger, type MonotonicMs, pause } from "../platform/index.ts";
 import type { SnapshotMeta } from "./core/index.ts";
-import { APPLY_SLICE_MS, ENTRY_OVERHEAD_BYTES, SNAPSHOT_BYTES, SNAPSHOT_LOG_SHARE, SNAPSHOT_RETRY_MS } from "./limits.ts";
+import {
+  APPLY_SLICE_MS,
+  ENTRY_OVERHEAD_BYTES,
+  SNAPSHOT_BYTES,
+  SNAPSHOT_HURRY_BYTES,
+  SNAPSHOT_LOG_SHARE,
+  SNAPSHOT_REST_MS,
+  SNAPSHOT_RETRY_MS,
+} from "./limits.ts";
 import type { RaftMeters } from "./meters.ts";
 import type { SnapshotSink, SnapshotStore, StateMachine, StateSnapshot } from "./ports.ts";
 import { nextTurn } from "./turn.ts";
@@ -34,6 +42,8 @@ export class Snapshotter {
   #bytes = 0;
   #notBefore = 0 as MonotonicMs;
   #stopped = false;
+  /** Whether somebody waits for the snapshot under way. */
+  #awaited = false;
 
   constructor(options: SnapshotterOptions) {
     this.#options = options;
@@ -48,10 +58,12 @@ export class Snapshotter {
     const due = entries >= everyEntries || this.#bytes >= SNAPSHOT_BYTES;
     if (!due || this.#running !== undefined || clock.now() < this.#notBefore) return;
     this.take().catch(() => {}); // `#run` has logged it; the next attempt comes by itself
+    this.#awaited = false;
   }
 
   /** Takes one now, or joins the one under way; the newest stands when nothing was applied since. */
   async take(): Promise<SnapshotMeta> {
+    this.#awaited = true;
     if (this.#running === undefined) {
       this.#running = this.#run().finally(() => {
         this.#running = undefined;
@@ -95,7 +107,7 @@ export class Snapshotter {
     const sink = await snapshots.create(meta);
     meters.snapshotCreate.observe(clock.now() - createdAt);
     try {
-      const sizeBytes = await this.#copy(view, sink);
+      const sizeBytes = await this.#copy(view, sink, meta.index);
       await this.#options.stable(meta.index);
       if (this.#stopped) throw new KvorumError("unavailable", "Cannot take a snapshot: closing");
       if (this.#options.snapshotIndex() >= meta.index) throw new KvorumError("conflict", "Cannot store a snapshot: a newer one was received meanwhile");
@@ -109,8 +121,8 @@ export class Snapshotter {
     }
   }
 
-  async #copy(view: StateSnapshot, sink: SnapshotSink): Promise<number> {
-    const { clock } = this.#options;
+  async #copy(view: StateSnapshot, sink: SnapshotSink, index: Index): Promise<number> {
+    const { clock, appliedIndex } = this.#options;
     let sizeBytes = 0;
     let sliceStart = clock.now();
     for (const chunk of view.chunks()) {
@@ -118,7 +130,8 @@ export class Snapshotter {
       sizeBytes += chunk.length;
       await sink.write(chunk);
       if (clock.now() - sliceStart < APPLY_SLICE_MS) continue;
-      await nextTurn(clock);
+      const grown = this.#bytes + (appliedIndex() - index) * ENTRY_OVERHEAD_BYTES;
+      await (this.#awaited || grown >= SNAPSHOT_HURRY_BYTES ? nextTurn(clock) : pause(clock, SNAPSHOT_REST_MS));
       sliceStart = clock.now();
     }
     return sizeBytes;

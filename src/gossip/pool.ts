@@ -15,6 +15,7 @@ import type { PoolParts } from "./parts.ts";
 import { QueryBook } from "./queries.ts";
 import { rejoin } from "./rejoin.ts";
 import type { Clocks } from "./snapshot.ts";
+import { SortedMembers } from "./sorted-members.ts";
 import { poolStats } from "./stats.ts";
 import type {
   Gossip,
@@ -42,6 +43,7 @@ export class Pool implements Gossip {
   readonly address: string;
   readonly keys: Keys;
   readonly #parts: PoolParts;
+  readonly #sorted = new SortedMembers(poolMember);
   readonly #engine: Engine;
   readonly #coordinates: Coordinates;
   readonly #queries: QueryBook;
@@ -96,10 +98,7 @@ export class Pool implements Gossip {
   }
 
   members(): readonly PoolMember[] {
-    return this.#engine.serf
-      .members()
-      .map(poolMember)
-      .sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
+    return this.#sorted.of(this.#engine.serf.members());
   }
 
   member(name: string): PoolMember | undefined {

@@ -16,7 +16,9 @@ export class PoolAgents implements MemberSource {
   /** For members that have not failed, of which nothing changes with time. */
   readonly #known: (member: PoolMember) => { readonly agent: PoolAgent | undefined };
   /** The list as it was made last: with each change in a pool of thousands, several parts of a server look at all of them. */
-  #list: { readonly madeAt: number; readonly agents: readonly PoolAgent[] } | undefined;
+  #list: { readonly madeAt: number; readonly from: readonly PoolMember[]; readonly agents: readonly PoolAgent[] } | undefined;
+  /** Whether the list has a member that has failed, and so changes with time. */
+  #hasFailed = false;
 
   constructor(pools: Pools, datacenter: string, clock: Pick<Clock, "now">) {
     this.#pools = pools;
@@ -31,7 +33,10 @@ export class PoolAgents implements MemberSource {
   members(): readonly PoolAgent[] {
     const now = this.#clock.now();
     if (this.#list === undefined || now - this.#list.madeAt >= MEMBERS_FRESH_MS) {
-      this.#list = { madeAt: now, agents: this.#pools.lan.members().flatMap((member) => this.#agentOf(member, now) ?? []) };
+      const from = this.#pools.lan.members();
+      const same = this.#list?.from === from && !this.#hasFailed ? this.#list.agents : undefined;
+      this.#hasFailed = false;
+      this.#list = { madeAt: now, from, agents: same ?? from.map((member) => this.#agentOf(member, now)).filter((agent) => agent !== undefined) };
     }
     return this.#list.agents;
   }
@@ -69,6 +74,7 @@ export class PoolAgents implements MemberSource {
   }
 
   #agentOf(member: PoolMember, now: number): PoolAgent | undefined {
+    this.#hasFailed ||= member.status === "failed";
     return member.status === "failed" ? agentOf(member, this.#datacenter, now) : this.#known(member).agent;
   }
 }

@@ -1,6 +1,9 @@
+import { perObject } from "../base/per-object.ts";
 import type { Clock } from "../platform/index.ts";
 import { presumedLostAccusers, presumedLostMs, suspicionLookMs } from "./limits.ts";
 import type { Member, MemberSource } from "./ports.ts";
+
+const asFailed = perObject((member: Member): Member => ({ ...member, status: "failed" }));
 
 /**
  * Members that have not answered for a while, though gossip has not declared them dead yet. It hesitates, the more the larger the pool is, since the catalog drops
@@ -18,7 +21,7 @@ export class PresumedLost {
   /** The same members, those that are lost as failed ones. */
   judge(members: readonly Member[]): readonly Member[] {
     const lost = new Set(this.#names());
-    return lost.size === 0 ? members : members.map((member) => (member.status === "alive" && lost.has(member.name) ? { ...member, status: "failed" } : member));
+    return lost.size === 0 ? members : members.map((member) => (member.status === "alive" && lost.has(member.name) ? asFailed(member) : member));
   }
 
   /** Called when others are lost than before, and when the members themselves change. */

@@ -50,7 +50,8 @@ export class BroadcastQueue {
     const again: { readonly broadcast: Broadcast; readonly times: number }[] = [];
     let room = roomBytes;
     for (const [times, tier] of this.#tiers.entries()) {
-      for (let at = 0; at < tier.length && room > PART_OVERHEAD_BYTES; ) {
+      // The last of a list is its shortest.
+      for (let at = 0; at < tier.length && (tier.at(-1)?.bytes.length ?? 0) + PART_OVERHEAD_BYTES <= room; ) {
         const broadcast = tier[at];
         if (broadcast === undefined || broadcast.bytes.length + PART_OVERHEAD_BYTES > room) {
           at++;

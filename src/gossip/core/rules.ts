@@ -230,10 +230,13 @@ interface Versioned {
 
 /** Everybody alive must speak a version that everybody alive understands, of memberlist (bytes 0 to 2) and of Serf (3 to 5). */
 function versionsRefusal(all: readonly Versioned[]): { name: string; reason: string } | undefined {
-  const alive = all.filter(({ state }) => state === "alive");
   for (const at of [0, 3]) {
-    const lowest = Math.max(0, ...alive.map(({ versions }) => versions?.[at] ?? 0));
-    const highest = Math.min(0xff, ...alive.map(({ versions }) => versions?.[at + 1] ?? 0));
+    let [lowest, highest] = [0, 0xff];
+    for (const { state, versions } of all) {
+      if (state !== "alive") continue;
+      lowest = Math.max(lowest, versions?.[at] ?? 0);
+      highest = Math.min(highest, versions?.[at + 1] ?? 0);
+    }
     const stranger = all.find(({ versions }) => (versions?.[at + 2] ?? 0) < lowest || (versions?.[at + 2] ?? 0) > highest);
     if (stranger !== undefined) {
       const what = at === 0 ? "memberlist" : "Serf";

@@ -104,14 +104,15 @@ export class MemberReconciler {
     const members = this.#context.members.members();
     this.#seen = members;
     const waiting = this.#waiting(members);
-    for (let first = 0; first < members.length; first += reconciledAtOnce) {
+    const pending = members.filter((member) => !this.#registered.has(member));
+    for (let first = 0; first < pending.length; first += reconciledAtOnce) {
       if (term.closed) return;
       const at = clock.now();
       const one = async (member: Member): Promise<void> => {
         await this.#one(member, waiting);
         this.#context.meters.reconcileMember.observe(clock.now() - at);
       };
-      await Promise.all(members.slice(first, first + reconciledAtOnce).map(one));
+      await Promise.all(pending.slice(first, first + reconciledAtOnce).map(one));
     }
     for (const name of this.#strangers(members)) if (!term.closed) await this.#gone(name);
     for (const { name } of members) this.#met.add(name.toLowerCase());
@@ -134,7 +135,6 @@ export class MemberReconciler {
   }
 
   async #alive(member: Member): Promise<void> {
-    if (this.#registered.has(member)) return;
     const before = this.#context.state.catalog.node(member.name).value;
     const wanted = this.#registration(member, before);
     if (this.#isRegistered(wanted)) return void this.#registered.add(member);

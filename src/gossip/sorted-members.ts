@@ -1,0 +1,46 @@
+interface Named {
+  readonly name: string;
+}
+
+/** Members in the order of their names. Among thousands only a few change between two looks, so only those are converted and put in their places. */
+export class SortedMembers<Source extends Named, Member extends Named> {
+  readonly #convert: (source: Source) => Member;
+  #source: readonly Source[] = [];
+  #sorted: readonly Member[] = [];
+
+  constructor(convert: (source: Source) => Member) {
+    this.#convert = convert;
+  }
+
+  /** A member that has changed has to be another object. Gives the same list as before when none has. */
+  of(source: readonly Source[]): readonly Member[] {
+    this.#sorted = this.#updated(source) ?? source.map((one) => this.#convert(one)).sort((a, b) => (a.name < b.name ? -1 : 1));
+    this.#source = source;
+    return this.#sorted;
+  }
+
+  /** `undefined`: a member is gone, or most are new. */
+  #updated(source: readonly Source[]): readonly Member[] | undefined {
+    if (source.length < this.#source.length || source.length > 2 * this.#source.length) return undefined;
+    let sorted: Member[] | undefined;
+    for (let at = 0; at < source.length; at++) {
+      const before = this.#source[at];
+      const after = source[at] as Source;
+      if (Object.is(before, after)) continue;
+      if (before !== undefined && before.name !== after.name) return undefined;
+      sorted ??= this.#sorted.slice();
+      sorted.splice(placeOf(sorted, after.name), before === undefined ? 0 : 1, this.#convert(after));
+    }
+    return sorted ?? this.#sorted;
+  }
+}
+
+function placeOf(sorted: readonly Named[], name: string): number {
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((sorted[middle] as Named).name < name) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

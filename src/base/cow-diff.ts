@@ -37,10 +37,11 @@ function betweenLeaves<V>(old: TreeNode<V>, now: TreeNode<V>): Difference<V>[] {
   for (let oldAt = 0, nowAt = 0; oldAt < old.keys.length; ) {
     const oldKey = old.keys[oldAt] as string;
     const nowKey = now.keys[nowAt] as string;
-    if (oldKey === nowKey) {
+    // Unlike `===`, `Object.is` does not read what two equal pointers point to.
+    if (Object.is(oldKey, nowKey)) {
       const before = old.values[oldAt++];
       const after = now.values[nowAt++];
-      if (before !== after) found.push({ key: oldKey, before, after });
+      if (!Object.is(before, after)) found.push({ key: oldKey, before, after });
     } else if (oldKey < nowKey) found.push({ key: oldKey, before: old.values[oldAt++], after: undefined });
     else found.push({ key: nowKey, before: undefined, after: now.values[nowAt++] });
   }

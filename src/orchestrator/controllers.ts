@@ -1,6 +1,6 @@
 import { KvorumError, messageOf } from "../base/errors.ts";
 import type { Scope } from "../base/scope.ts";
-import { newSwarmId, type SwarmChange } from "../model/index.ts";
+import type { SwarmChange } from "../model/index.ts";
 import { parseAddress, pause } from "../platform/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
 import { maxPlanChanges, planRetryMs } from "./limits.ts";
@@ -8,16 +8,19 @@ import { nextRunOf } from "./next-run.ts";
 import { NodeWatch } from "./node-watch.ts";
 import { type AgentView, type Networks, Planner, planNodes } from "./plan/index.ts";
 import { Slices } from "./slices.ts";
+import { TaskIds } from "./task-ids.ts";
 import { Wake } from "./wake.ts";
 
 /** What keeps nodes, services and tasks as they are asked for, while this server leads. */
 export class Controllers {
   readonly #context: OrchestratorContext;
+  readonly #ids: TaskIds;
   /** Once it knows all there is. */
   #planner: Planner | undefined;
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
+    this.#ids = new TaskIds(context.platform.random);
   }
 
   /** Goes on from what stands in the store; ends with the scope. */
@@ -28,7 +31,7 @@ export class Controllers {
     term.spawn("orchestrator", async (signal) => {
       signal.addEventListener("abort", wake.call);
       using nodes = new NodeWatch(this.#context, wake.call);
-      const planner = new Planner({ newId: () => newSwarmId(platform.random), nextRun: nextRunOf, silentAgents: this.#context.silentServers });
+      const planner = new Planner({ newId: () => this.#ids.next(), nextRun: nextRunOf, silentAgents: this.#context.silentServers });
       while (!signal.aborted) {
         using _store = this.#context.onceChanged(wake.call);
         try {
@@ -56,10 +59,11 @@ export class Controllers {
     const slices = new Slices(clock);
     while (!signal.aborted) {
       const view = this.#context.view();
-      for (const _ of planner.absorb(view)) await slices.next();
+      await slices.through(planner.absorb(view));
       this.#planner = planner;
       const changes: SwarmChange[] = [...planNodes(nodes.look(view), (id) => agentOf(nodes.members.get(id))), ...planner.networks()];
       const now = clock.wall();
+      this.#ids.beginBatch();
       // Services are planned on what nodes and networks are by then, not on what they were.
       const first = changes.length > 0;
       while (!first && changes.length < maxPlanChanges) {

@@ -4,6 +4,9 @@ export const planSliceMs = 5;
 export const planLook = 16;
 /** Changes in one entry of the log: enough to spread the cost of a write, few enough to be applied in a turn. */
 export const maxPlanChanges = 500;
+/** So many tasks of a batch get ids that are random throughout, which people tell apart at a glance. The others share so many characters, and keep 113 random bits. */
+export const scatteredTaskIds = 20;
+export const sharedIdCharacters = 3;
 /** Pause after a plan that could not be written, milliseconds. */
 export const planRetryMs = 500;
 /** How long agents that come and go are gathered before all nodes are looked at again, milliseconds. The first one is heeded at once. */

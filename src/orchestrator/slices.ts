@@ -17,7 +17,8 @@ export class Slices {
     for (;;) {
       const step = work.next();
       if (step.done === true) return step.value;
-      await this.next();
+      const turn = this.next();
+      if (turn !== undefined) await turn;
     }
   }
 

@@ -21,7 +21,7 @@ describe("agents that join together", () => {
     await assert.rejects(refused, { code: "permission-denied" });
     const admitted = await Promise.all(joining);
 
-    assert.equal(swarm.view.index, before + 1);
+    assert.deepEqual(new Set(admitted.map(({ nodeId }) => swarm.view.nodes.get(nodeId)?.createIndex)), new Set([before + 1]));
     assert.deepEqual([new Set(admitted.map(({ nodeId }) => nodeId)).size, swarm.view.nodes.size], [50, 50]);
     assert.deepEqual(
       admitted.flatMap(({ role }, at) => (role === "manager" ? [at] : [])),

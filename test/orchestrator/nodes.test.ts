@@ -34,6 +34,22 @@ describe("a node", () => {
     assert.equal(swarm.tasks("web").length, 3);
   });
 
+  it("that is lost with hundreds of tasks has them replaced, and then stopped", async () => {
+    const names = Array.from({ length: 12 }, (_, at) => `n${at}`);
+    await using swarm = await withNodes(names);
+    swarm.addService("web", { Mode: replicas(720) });
+    await swarm.run(2_000);
+    const lost = names.slice(0, 5);
+    for (const name of lost) {
+      Object.assign(swarm.nodes.get(name) ?? {}, { connected: false });
+      swarm.sight(name, "failed");
+    }
+    await swarm.run(15_000);
+    const wanted = swarm.tasks("web").filter(({ desiredState }) => desiredState === "running");
+    assert.equal(wanted.length, 720);
+    assert.ok(wanted.every(({ nodeId, status }) => !lost.includes(nodeId) && status.state === "running"));
+  });
+
   it("whose agent the leader does not hear gets new tasks only when they fit nowhere else", async () => {
     await using swarm = await withNodes(["n1", "n2", "n3"]);
     swarm.silent.add("n1");

@@ -2,8 +2,8 @@ const DIGITS = "0123456789abcdefghijklmnopqrstuvwxyz";
 const LENGTH = 25;
 
 /** A new id for a row of the orchestrator: 25 characters of base 36, as Docker's own are. */
-export function newSwarmId(random: { int(below: number): number }): string {
-  let id = "";
-  while (id.length < LENGTH) id += DIGITS.charAt(random.int(DIGITS.length));
-  return id;
+export function newSwarmId(random: { int(below: number): number }, prefix = ""): string {
+  const characters = [...prefix];
+  while (characters.length < LENGTH) characters.push(DIGITS.charAt(random.int(DIGITS.length)));
+  return characters.join("");
 }

@@ -67,12 +67,12 @@ function placer({ id, spec }: ServiceRow, { nodeLoads }: PlanState): (host: Host
   };
   const counts = new Map<string, number>();
   if (preferences.length > 0) {
-    for (const host of nodeLoads.hosts()) for (const branch of branchesOf(host)) counts.set(branch, (counts.get(branch) ?? 0) + (host.ofService.get(id) ?? 0));
+    for (const host of nodeLoads.hosts()) for (const branch of branchesOf(host)) counts.set(branch, (counts.get(branch) ?? 0) + host.tasksOf(id));
   }
   return (host) => ({
     host,
     branches: preferences.length === 0 ? [] : branchesOf(host).map((branch) => [branch, counts.get(branch) ?? 0]),
-    own: host.ofService.get(id) ?? 0,
+    own: host.tasksOf(id),
     all: host.tasks,
   });
 }

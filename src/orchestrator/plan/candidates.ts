@@ -17,6 +17,8 @@ interface Candidate extends HeapItem {
   readonly host: Host;
   /** Comes after all others. */
   readonly last: boolean;
+  score: number;
+  tieBreak: number;
   /** The branches it is on, from the root. */
   readonly path: readonly Branch[];
 }
@@ -26,13 +28,14 @@ class Branch {
   /** Tasks of the service, on nodes that fit and others. */
   tasks = 0;
   readonly children = new Map<string, Branch>();
-  readonly candidates: Heap<Candidate>;
+  readonly candidates = new Heap(isBetter);
   /** Candidates in it and below. */
   size = 0;
+}
 
-  constructor(before: (a: Candidate, b: Candidate) => boolean) {
-    this.candidates = new Heap(before);
-  }
+function isBetter(a: Candidate, b: Candidate): boolean {
+  if (a.last !== b.last) return b.last;
+  return a.score === b.score ? a.tieBreak < b.tieBreak : a.score < b.score;
 }
 
 /** The nodes that a group of like tasks can go to. Gives the best one first, and keeps the order while tasks are placed. */
@@ -43,16 +46,15 @@ export class Candidates {
   readonly #root: Branch;
   /** The way to a node when tasks are spread over no label. */
   readonly #trunk: readonly Branch[];
-  readonly #before = (a: Candidate, b: Candidate): boolean => (a.last === b.last ? this.#options.order(a.host, b.host) < 0 : b.last);
 
   constructor(hosts: Iterable<Host>, options: CandidateOptions) {
     this.#options = options;
-    this.#root = new Branch(this.#before);
+    this.#root = new Branch();
     this.#trunk = [this.#root];
     for (const host of hosts) {
       const path = this.#pathOf(host.node);
-      for (const branch of path) branch.tasks += host.ofService.get(options.serviceId) ?? 0;
-      if (options.fits(host)) this.#add({ host, last: options.failures(host.node.id) || options.isSilent(host.node), path, heapAt: -1 });
+      if (path !== this.#trunk) for (const branch of path) branch.tasks += host.tasksOf(options.serviceId);
+      if (options.fits(host)) this.#add({ host, last: options.failures(host.node.id) || options.isSilent(host.node), score: 0, tieBreak: 0, path, heapAt: -1 });
     }
     this.count = this.#root.size;
   }
@@ -76,6 +78,8 @@ export class Candidates {
   }
 
   #add(candidate: Candidate): void {
+    candidate.score = this.#options.order.score(candidate.host);
+    candidate.tieBreak = this.#options.order.tieBreak(candidate.host);
     candidate.path.at(-1)?.candidates.add(candidate);
     for (const branch of candidate.path) branch.size += 1;
   }
@@ -98,7 +102,7 @@ export class Candidates {
     const path = [this.#root];
     let branch = this.#root;
     for (const value of spreadValues(node, this.#options.preferences)) {
-      const next = branch.children.get(value) ?? new Branch(this.#before);
+      const next = branch.children.get(value) ?? new Branch();
       branch.children.set(value, next);
       path.push(next);
       branch = next;

@@ -24,8 +24,9 @@ function testOf({ key, equal, value }: Constraint): NodeTest {
     (node) =>
       ((actual(node) ?? "").toLowerCase() === wanted) === equal;
   const name = key.toLowerCase();
-  if (name.startsWith(NODE_LABEL)) return is(({ spec }) => spec.Labels[key.slice(NODE_LABEL.length)]);
-  if (name.startsWith(ENGINE_LABEL)) return is(({ description }) => description?.Engine.Labels?.[key.slice(ENGINE_LABEL.length)]);
+  const label = key.slice((name.startsWith(NODE_LABEL) ? NODE_LABEL : ENGINE_LABEL).length);
+  if (name.startsWith(NODE_LABEL)) return is(({ spec }) => spec.Labels[label]);
+  if (name.startsWith(ENGINE_LABEL)) return is(({ description }) => description?.Engine.Labels?.[label]);
   switch (name) {
     case "node.id":
       return is(({ id }) => id);

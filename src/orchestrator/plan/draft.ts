@@ -1,6 +1,7 @@
 import type { ServiceRow, SwarmChange, TaskReasonBy, TaskRow } from "../../model/index.ts";
 import { type Fitness, FitnessTests } from "./fitness.ts";
 import type { PlanState } from "./plan-state.ts";
+import { type ServiceTasks, type Slot, type SlotKey, slotOf } from "./service-tasks.ts";
 import { SpecMatcher } from "./spec-matcher.ts";
 import { isRunning } from "./states.ts";
 
@@ -19,11 +20,6 @@ export interface PlanContext {
   nextRun(schedule: { readonly expression: string; readonly timeZone: string }, after: number): number | undefined;
 }
 
-/** The place in which tasks follow each other: the number of a replica, or the node of a global service. */
-export type SlotKey = number | string;
-/** Its tasks, the newest first. */
-export type Slot = readonly TaskRow[];
-
 interface StopReason {
   readonly by: TaskReasonBy;
   readonly message: string;
@@ -39,29 +35,27 @@ export class Draft {
   #specMatcher: SpecMatcher;
   #standings: FitnessTests;
   readonly #serviceBefore: ServiceRow;
-  readonly #slots = new Map<SlotKey, Slot>();
+  readonly #slots: Map<SlotKey, Slot>;
   /** Slots in which there may be something to do. */
   readonly #open = new Set<SlotKey>();
   readonly #touched = new Map<string, TaskRow>();
   readonly #deleted: TaskRow[] = [];
+  #areSettledCurrent = true;
   #lookAgainAt = Number.POSITIVE_INFINITY;
 
-  constructor(context: PlanContext, planState: PlanState, service: ServiceRow, tasks: readonly TaskRow[]) {
+  constructor(context: PlanContext, planState: PlanState, service: ServiceRow, tasks: ServiceTasks) {
     this.context = context;
     this.planState = planState;
     this.#service = service;
     this.#serviceBefore = service;
     this.#specMatcher = new SpecMatcher(service, planState.nodeLoads);
     this.#standings = new FitnessTests(service, planState.nodeLoads);
-    const slots = new Map<SlotKey, TaskRow[]>();
-    for (const task of tasks) {
-      const list = slots.get(slotOf(task));
-      if (list === undefined) slots.set(slotOf(task), [task]);
-      else list.push(task);
-    }
-    for (const [key, list] of slots) {
-      this.#slots.set(key, list.length === 1 ? list : list.sort(newestFirst));
-      if (!this.#isSettled(list)) this.#open.add(key);
+    this.#slots = new Map(tasks.slots);
+    for (const key of tasks.dirty) {
+      const slot = this.slot(key);
+      if (!this.#isSettled(slot)) this.#open.add(key);
+      else if (slot.every((task) => this.isCurrent(task))) tasks.dirty.delete(key);
+      else this.#areSettledCurrent = false;
     }
   }
 
@@ -85,6 +79,11 @@ export class Draft {
   /** How many slots are settled. */
   get settled(): number {
     return this.#slots.size - this.#open.size;
+  }
+
+  /** Whether all settled slots are known to have a task of the present specification. */
+  get areSettledCurrent(): boolean {
+    return this.#areSettledCurrent && this.#service === this.#serviceBefore;
   }
 
   slot(key: SlotKey): Slot {
@@ -166,15 +165,6 @@ export class Draft {
     for (const { id, modifyIndex } of this.#deleted) changes.push({ table: "tasks", seen: modifyIndex, delete: id });
     return changes;
   }
-}
-
-function slotOf({ slot, nodeId }: Pick<TaskRow, "slot" | "nodeId">): SlotKey {
-  return slot === 0 ? nodeId : slot;
-}
-
-/** Tasks that are not in the store yet are newer than all that are; a slot gets one in a batch at most. */
-function newestFirst(a: TaskRow, b: TaskRow): number {
-  return b.createIndex - a.createIndex || b.createdAt - a.createdAt || (a.id < b.id ? 1 : -1);
 }
 
 type Times = "createIndex" | "modifyIndex" | "createdAt" | "updatedAt";

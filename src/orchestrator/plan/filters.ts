@@ -18,7 +18,7 @@ const nodes = (count: number): string => (count === 1 ? "1 node" : `${count} nod
 const FILTERS: readonly Filter[] = [
   {
     name: "ready",
-    passes: ({ node }) => node.status.state === "ready" && node.spec.Availability === "active",
+    passes: ({ available }) => available,
     explain: (count) => `${nodes(count)} not available for new tasks`,
   },
   { name: "resources", passes: hasResources, explain: (count) => `insufficient resources on ${nodes(count)}` },
@@ -36,7 +36,7 @@ const FILTERS: readonly Filter[] = [
   },
   {
     name: "max-replicas",
-    passes: ({ ofService }, { serviceId, maxReplicas }) => maxReplicas === 0 || (ofService.get(serviceId) ?? 0) < maxReplicas,
+    passes: (host, { serviceId, maxReplicas }) => maxReplicas === 0 || host.tasksOf(serviceId) < maxReplicas,
     explain: () => "max replicas per node limit exceed",
   },
 ];
@@ -61,9 +61,8 @@ export function explain(excluded: Readonly<Partial<Record<FilterName, number>>>)
 }
 
 function hasResources(host: Host, { nanoCpus, memoryBytes, generic }: Needs): boolean {
-  const own = host.node.description?.Resources;
-  if (nanoCpus > 0 && host.nanoCpus + nanoCpus > (own?.NanoCPUs ?? 0)) return false;
-  if (memoryBytes > 0 && host.memoryBytes + memoryBytes > (own?.MemoryBytes ?? 0)) return false;
+  if (nanoCpus > 0 && host.nanoCpus + nanoCpus > host.ownNanoCpus) return false;
+  if (memoryBytes > 0 && host.memoryBytes + memoryBytes > host.ownMemoryBytes) return false;
   for (const [kind, amount] of generic) if (freeOf(host, kind).amount < amount) return false;
   return true;
 }

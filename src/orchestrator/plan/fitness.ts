@@ -2,7 +2,7 @@ import type { ServiceRow, TaskReasonBy, TaskRow } from "../../model/index.ts";
 import { constraintTest, type NodeTest } from "./constraint-match.ts";
 import { hasLeft } from "./left.ts";
 import type { Host, NodeLoads } from "./node-loads.ts";
-import { withoutResources } from "./shrunk.ts";
+import { hasEnough, withoutResources } from "./shrunk.ts";
 
 /**
  * How a task stands with its node.
@@ -50,7 +50,7 @@ export class FitnessTests {
   }
 
   #hasNoRoom({ id, nodeId, spec }: TaskRow, host: Host): boolean {
-    if (spec.Resources?.Reservations === undefined) return false;
+    if (spec.Resources?.Reservations === undefined || hasEnough(host)) return false;
     const known = this.#crowdedOut.get(nodeId) ?? withoutResources(host);
     this.#crowdedOut.set(nodeId, known);
     return known.has(id);

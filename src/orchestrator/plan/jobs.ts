@@ -1,10 +1,11 @@
 import type { TaskRow } from "../../model/index.ts";
 import { constraintTest } from "./constraint-match.ts";
-import type { Draft, Slot, SlotKey } from "./draft.ts";
+import type { Draft } from "./draft.ts";
 import { maxNewTasks } from "./limits.ts";
 import { addTask } from "./new-task.ts";
 import { isSpent } from "./restart.ts";
 import { scheduleOf } from "./schedule.ts";
+import type { Slot, SlotKey } from "./service-tasks.ts";
 import { hasEnded, isWanted } from "./states.ts";
 
 /** Has the tasks of a job run to their end, once for each run that is asked for. A run that has begun another leaves what the one before has not finished. */

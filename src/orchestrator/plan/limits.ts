@@ -13,6 +13,9 @@ export const maxRecoveringPerNode = 20;
 export const recoveryPauseMs = 250;
 /** How long tasks of lost nodes whose replacements run are gathered before they are told to stop, milliseconds: nobody hears it yet. */
 export const lostSuccessionPauseMs = 500;
+/** While so many replacements are on their way that waits longer, up to this time after the replacement was made, milliseconds: it would double the writes. */
+export const busyRecovering = 100;
+export const maxLostSuccessionMs = 10_000;
 /** How long a replacement waits for the end of the task before it, milliseconds: a node that does not answer must not hold it for ever. Swarm's number. */
 export const maxStopWaitMs = 60_000;
 /** How long an update watches a new task for a failure when the service does not say, milliseconds. Swarm's number. */

@@ -7,8 +7,13 @@ export interface Host {
   readonly node: NodeRow;
   /** Tasks that run here and shall, or will soon. */
   readonly tasks: number;
-  /** The same by service. */
-  readonly ofService: ReadonlyMap<string, number>;
+  /** Those of one service. */
+  tasksOf(serviceId: string): number;
+  /** Whether it takes new tasks. */
+  readonly available: boolean;
+  /** What it has, by its description. */
+  readonly ownNanoCpus: number;
+  readonly ownMemoryBytes: number;
   /** What unfinished tasks have reserved, those that are being stopped too. */
   readonly nanoCpus: number;
   readonly memoryBytes: number;
@@ -21,25 +26,47 @@ export interface Host {
   readonly ports: ReadonlyMap<string, number>;
 }
 
+/** By service first: placing a task asks every node about the same service. */
+type ServiceCounts = Map<string, Map<Host, number>>;
+
 class CountedHost implements Host {
   node: NodeRow;
+  available = false;
+  ownNanoCpus = 0;
+  ownMemoryBytes = 0;
   tasks = 0;
   nanoCpus = 0;
   memoryBytes = 0;
   readonly reserving = new Map<string, TaskRow>();
-  readonly ofService = new Map<string, number>();
   readonly generic = new Map<string, number>();
   readonly named = new Set<string>();
   readonly ports = new Map<string, number>();
+  readonly #counts: ServiceCounts;
 
-  constructor(node: NodeRow) {
+  constructor(node: NodeRow, counts: ServiceCounts) {
     this.node = node;
+    this.#counts = counts;
+    this.update(node);
+  }
+
+  update(node: NodeRow): void {
+    this.node = node;
+    this.available = node.status.state === "ready" && node.spec.Availability === "active";
+    this.ownNanoCpus = node.description?.Resources?.NanoCPUs ?? 0;
+    this.ownMemoryBytes = node.description?.Resources?.MemoryBytes ?? 0;
+  }
+
+  tasksOf(serviceId: string): number {
+    return this.#counts.get(serviceId)?.get(this) ?? 0;
   }
 
   add(task: TaskRow, sign: 1 | -1): void {
     if (isWanted(task)) {
       this.tasks += sign;
-      addTo(this.ofService, task.serviceId, sign);
+      const byHost = this.#counts.get(task.serviceId) ?? new Map<Host, number>();
+      addTo(byHost, this, sign);
+      if (byHost.size === 0) this.#counts.delete(task.serviceId);
+      else this.#counts.set(task.serviceId, byHost);
     }
     const reserved = task.spec.Resources?.Reservations;
     if (reserved !== undefined && sign > 0) this.reserving.set(task.id, task);
@@ -48,6 +75,11 @@ class CountedHost implements Host {
     this.memoryBytes += sign * (reserved?.MemoryBytes ?? 0);
     for (const resource of task.genericResources) this.#addGeneric(resource, sign);
     for (const port of task.ports) if (port.PublishMode === "host") addTo(this.ports, portKey(port), sign);
+  }
+
+  /** Another row of a task that takes what it took before. */
+  replace(task: TaskRow): void {
+    if (task.spec.Resources?.Reservations !== undefined) this.reserving.set(task.id, task);
   }
 
   #addGeneric({ DiscreteResourceSpec: amount, NamedResourceSpec: named }: GenericResource, sign: 1 | -1): void {
@@ -62,6 +94,7 @@ class CountedHost implements Host {
 /** All nodes with what is placed on them, kept up with each change of a task, so that nobody has to count. */
 export class NodeLoads {
   readonly #hosts = new Map<string, CountedHost>();
+  readonly #counts: ServiceCounts = new Map();
   #ready = 0;
 
   get size(): number {
@@ -85,21 +118,39 @@ export class NodeLoads {
   putNode(node: NodeRow): boolean {
     const host = this.#hosts.get(node.id);
     this.#ready += readiness(node) - readiness(host?.node);
-    if (host === undefined) this.#hosts.set(node.id, new CountedHost(node));
-    else host.node = node;
+    if (host === undefined) this.#hosts.set(node.id, new CountedHost(node, this.#counts));
+    else host.update(node);
     return host === undefined;
   }
 
   deleteNode(id: string): void {
-    this.#ready -= readiness(this.#hosts.get(id)?.node);
+    const host = this.#hosts.get(id);
+    if (host === undefined) return;
+    for (const [serviceId, byHost] of this.#counts) if (byHost.delete(host) && byHost.size === 0) this.#counts.delete(serviceId);
+    this.#ready -= readiness(host.node);
     this.#hosts.delete(id);
   }
 
   /** Follows an unfinished task from one row to the next; `undefined` where it is none. */
   change(before: TaskRow | undefined, after: TaskRow | undefined): void {
+    if (before !== undefined && after !== undefined && takesTheSame(before, after)) {
+      this.#hosts.get(after.nodeId)?.replace(after);
+      return;
+    }
     if (before !== undefined && isPlaced(before)) this.#hosts.get(before.nodeId)?.add(before, -1);
     if (after !== undefined && isPlaced(after)) this.#hosts.get(after.nodeId)?.add(after, 1);
   }
+}
+
+/** The specification and the ports of a task never change. */
+function takesTheSame(before: TaskRow, after: TaskRow): boolean {
+  return (
+    before.nodeId === after.nodeId &&
+    before.desiredState === after.desiredState &&
+    isPlaced(before) &&
+    isPlaced(after) &&
+    before.genericResources.length + after.genericResources.length === 0
+  );
 }
 
 function readiness(node: NodeRow | undefined): 0 | 1 {
@@ -113,7 +164,7 @@ export function isPlaced({ nodeId, status }: TaskRow): boolean {
   return nodeId !== "" && rank(status.state) >= ASSIGNED;
 }
 
-function addTo(counts: Map<string, number>, key: string, amount: number): void {
+function addTo<Key>(counts: Map<Key, number>, key: Key, amount: number): void {
   const count = (counts.get(key) ?? 0) + amount;
   if (count === 0) counts.delete(key);
   else counts.set(key, count);

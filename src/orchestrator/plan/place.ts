@@ -47,7 +47,7 @@ function placeGroup(draft: Draft, given: readonly TaskRow[]): void {
   if (free.length > 0) {
     const preferences = first.spec.Placement?.Preferences ?? [];
     const silent = draft.context.silentAgents();
-    const isSilent = ({ agentId }: NodeRow): boolean => silent.has(agentId);
+    const isSilent = ({ agentId }: NodeRow): boolean => silent.size > 0 && silent.has(agentId);
     const options = { serviceId: needs.serviceId, preferences, order: nodeOrder(draft.service, needs), failures: failureHistory(draft), isSilent, fits };
     const candidates = new Candidates(nodeLoads.hosts(), options);
     for (const task of free) {

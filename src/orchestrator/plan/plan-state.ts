@@ -1,5 +1,5 @@
 import type { NodeRow, ServiceRow, TaskReasonBy, TaskRow } from "../../model/index.ts";
-import { maxRecoveringPerNode, nodesPerMove } from "./limits.ts";
+import { busyRecovering, maxRecoveringPerNode, nodesPerMove } from "./limits.ts";
 import { Networks } from "./networks.ts";
 import { NodeLoads } from "./node-loads.ts";
 import { PublishedPorts } from "./ports.ts";
@@ -25,6 +25,11 @@ export class PlanState {
   /** Whether more tasks of lost nodes can be replaced now. */
   get canRecover(): boolean {
     return this.#recovering < maxRecoveringPerNode * Math.max(1, this.nodeLoads.ready);
+  }
+
+  /** Whether so many tasks of lost nodes are being replaced that whatever can wait should. */
+  get isBusyRecovering(): boolean {
+    return this.#recovering >= busyRecovering;
   }
 
   /** Whether one more task can be moved for the sake of balance. */

@@ -6,12 +6,13 @@ import { Agenda } from "./agenda.ts";
 import { allocateNetwork } from "./allocate-network.ts";
 import { Draft, type PlanContext, withoutTimes } from "./draft.ts";
 import { REBALANCE_LABEL } from "./labels.ts";
-import { defaultTaskHistory, lostSuccessionPauseMs } from "./limits.ts";
+import { defaultTaskHistory, lostSuccessionPauseMs, maxLostSuccessionMs } from "./limits.ts";
 import type { Networks } from "./networks.ts";
 import { isUnplaced } from "./place.ts";
 import { PlanState } from "./plan-state.ts";
 import { planRemoval } from "./removal.ts";
 import { planService } from "./service.ts";
+import { ServiceTasks, slotOf } from "./service-tasks.ts";
 import { hasEnded, isRunning, isWanted } from "./states.ts";
 
 type PlannerOptions = Pick<PlanContext, "newId" | "nextRun" | "silentAgents">;
@@ -36,7 +37,7 @@ export class Planner {
   /** Patient services in which a task has come up. */
   readonly #followed = new Set<string>();
   /** Tasks by their services, as of the last view: to look them up one by one would take longer than most plans. */
-  readonly #tasks = new Map<string, Map<string, TaskRow>>();
+  readonly #tasks = new Map<string, ServiceTasks>();
   readonly #options: PlannerOptions;
   /** Whether there may be networks without addresses that can get some. */
   #newNetworks = false;
@@ -64,13 +65,17 @@ export class Planner {
     for (const { key, after } of differences(before?.nodes ?? new CowTree<NodeRow>().freeze(), view.nodes)) {
       if (after === undefined) this.#planState.nodeLoads.deleteNode(key);
       else this.#planState.putNode(after);
-      for (const { serviceId } of view.tasksOfNode(key)) this.#agenda.add(serviceId);
+      for (const task of view.tasksOfNode(key)) {
+        this.#tasks.get(task.serviceId)?.markDirty(task);
+        this.#agenda.add(task.serviceId);
+      }
       for (const id of this.#waiting) this.#agenda.add(id);
       for (const id of [...this.#global, ...this.#balanced]) this.#agenda.add(id);
       yield;
     }
     for (const { key, after } of differences(before?.services ?? new CowTree<ServiceRow>().freeze(), view.services)) {
       this.#agenda.add(key);
+      this.#tasks.get(key)?.markAllDirty();
       this.#planState.putService(key, after);
       if (after?.spec.Mode.Global !== undefined || after?.spec.Mode.GlobalJob !== undefined) this.#global.add(key);
       else this.#global.delete(key);
@@ -80,7 +85,7 @@ export class Planner {
     }
     for (const { key, before: old, after } of differences(before?.tasks ?? new CowTree<TaskRow>().freeze(), view.tasks)) {
       this.#planState.putTask(key, after);
-      this.#keep(key, old, after);
+      this.#keep(old, after);
       // Rows that come and go do so by plans; those that a new leader finds may be of a service that is gone.
       if (before === undefined && after !== undefined) this.#agenda.add(after.serviceId);
       else if (old !== undefined && after !== undefined && this.#matters(old, after)) this.#agenda.add(after.serviceId);
@@ -102,12 +107,12 @@ export class Planner {
     return false;
   }
 
-  #keep(id: string, before: TaskRow | undefined, after: TaskRow | undefined): void {
+  #keep(before: TaskRow | undefined, after: TaskRow | undefined): void {
     const serviceId = (after ?? before)?.serviceId ?? "";
-    const tasks = this.#tasks.get(serviceId) ?? new Map<string, TaskRow>();
-    if (after === undefined) tasks.delete(id);
-    else tasks.set(id, after);
-    if (tasks.size === 0) this.#tasks.delete(serviceId);
+    const tasks = this.#tasks.get(serviceId) ?? new ServiceTasks();
+    if (before !== undefined && (after === undefined || slotOf(before) !== slotOf(after))) tasks.delete(before);
+    if (after !== undefined) tasks.put(after);
+    if (tasks.slots.size === 0) this.#tasks.delete(serviceId);
     else this.#tasks.set(serviceId, tasks);
   }
 
@@ -134,19 +139,20 @@ export class Planner {
 
   /** What is to be changed for the next service that needs it; `undefined`: nothing is left to do now. `now` stays the same until the changes are written. */
   next(now: number): readonly SwarmChange[] | undefined {
-    for (const followed of this.#followed) this.#agenda.addBy(followed, now + lostSuccessionPauseMs);
+    const pauseMs = this.#planState.isBusyRecovering ? maxLostSuccessionMs : lostSuccessionPauseMs;
+    for (const followed of this.#followed) this.#agenda.addBy(followed, now + pauseMs);
     this.#followed.clear();
     const id = this.#agenda.take(now);
     const view = this.#view;
     if (id === undefined || view === undefined) return undefined;
-    const tasks = [...(this.#tasks.get(id)?.values() ?? [])];
+    const tasks = this.#tasks.get(id) ?? new ServiceTasks();
     const service = view.services.get(id);
     if (service === undefined) {
       this.#agenda.addAt(id, Number.POSITIVE_INFINITY);
       this.#waiting.delete(id);
       this.#expectant.delete(id);
       this.#patient.delete(id);
-      return planRemoval(tasks, this.#planState, { now, index: view.index });
+      return planRemoval(tasks.takeDirty(), this.#planState, { now, index: view.index });
     }
     const taskHistory = view.cluster?.spec.Orchestration.TaskHistoryRetentionLimit ?? defaultTaskHistory;
     const draft = new Draft({ now, index: view.index, taskHistory, ...this.#options }, this.#planState, service, tasks);
@@ -184,6 +190,7 @@ export class Planner {
         const task = this.#view?.tasks.get(id);
         const serviceId = "put" in change ? change.put.serviceId : task?.serviceId;
         if (serviceId !== undefined) this.#agenda.add(serviceId);
+        if (task !== undefined) this.#tasks.get(task.serviceId)?.markDirty(task);
         this.#planState.putTask(id, task);
       }
     }

@@ -1,7 +1,8 @@
-import type { Draft, Slot, SlotKey } from "./draft.ts";
+import type { Draft } from "./draft.ts";
 import { maxNewTasks } from "./limits.ts";
 import { addTask } from "./new-task.ts";
 import { isSpent } from "./restart.ts";
+import type { Slot, SlotKey } from "./service-tasks.ts";
 import { isRunning, isWanted } from "./states.ts";
 
 /** Makes tasks for replicas that are missing, in the lowest free slots, and removes those that are too many. */
@@ -25,7 +26,7 @@ export function planReplicas(draft: Draft): void {
 function removeSurplus(draft: Draft, used: readonly (readonly [SlotKey, Slot])[], count: number): void {
   const ranked = used.map(([key, slot]) => {
     const task = slot.find(isWanted);
-    const load = task === undefined ? 0 : (draft.planState.nodeLoads.host(task.nodeId)?.ofService.get(task.serviceId) ?? 0);
+    const load = task === undefined ? 0 : (draft.planState.nodeLoads.host(task.nodeId)?.tasksOf(task.serviceId) ?? 0);
     return { slot, number: Number(key), idle: slot.some((other) => isWanted(other) && isRunning(other)) ? 0 : 1, load };
   });
   ranked.sort((a, b) => b.idle - a.idle || b.load - a.load || b.number - a.number);

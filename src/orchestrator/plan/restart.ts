@@ -1,9 +1,10 @@
 import type { TaskRow } from "../../model/index.ts";
-import type { Draft, Slot } from "./draft.ts";
+import type { Draft } from "./draft.ts";
 import type { Fitness } from "./fitness.ts";
 import { recoveryPauseMs } from "./limits.ts";
 import { addTask } from "./new-task.ts";
 import { mayRestart, nextRestarts, restartDelayMs } from "./restart-policy.ts";
+import type { Slot } from "./service-tasks.ts";
 import { hasEnded, isRunning, isWanted } from "./states.ts";
 
 /** Has a task follow each that is over, and each that cannot stay where it is, as far as the restart policy allows. */

@@ -1,4 +1,4 @@
-import type { GenericResource, NodeDescription, TaskRow } from "../../model/index.ts";
+import type { GenericResource, TaskRow } from "../../model/index.ts";
 import type { Host } from "./node-loads.ts";
 import { isWanted } from "./states.ts";
 
@@ -7,7 +7,7 @@ const NONE: ReadonlySet<string> = new Set();
 /** Tasks whose reservations a node can no longer meet since its resources have shrunk. The oldest tasks stay; what is about to stop needs nothing. */
 export function withoutResources(host: Host): ReadonlySet<string> {
   const own = host.node.description?.Resources;
-  if (own === undefined || isEnough(own, host)) return NONE;
+  if (own === undefined) return NONE;
   const left = new Map<string, number>();
   for (const [kind, amount] of amountsOf(own, own.GenericResources ?? [])) left.set(kind, (left.get(kind) ?? 0) + amount);
   const without = new Set<string>();
@@ -20,8 +20,8 @@ export function withoutResources(host: Host): ReadonlySet<string> {
 }
 
 /** The usual case, told without a look at the tasks. */
-function isEnough({ NanoCPUs, MemoryBytes }: NodeDescription["Resources"], host: Host): boolean {
-  return host.nanoCpus <= NanoCPUs && host.memoryBytes <= MemoryBytes && host.generic.size + host.named.size === 0;
+export function hasEnough(host: Host): boolean {
+  return host.nanoCpus <= host.ownNanoCpus && host.memoryBytes <= host.ownMemoryBytes && host.generic.size + host.named.size === 0;
 }
 
 type Amount = readonly [kind: string, amount: number];

@@ -3,16 +3,19 @@ import { PLACEMENT_LABEL, wordIn } from "./labels.ts";
 import type { Needs } from "./needs.ts";
 import type { Host } from "./node-loads.ts";
 
-/** Below 0: the first node is the better one. */
-export type NodeOrder = (a: Host, b: Host) => number;
+/** Nodes with a lower score come first; among equal ones, those with a lower tie-break. */
+export interface NodeOrder {
+  score(host: Host): number;
+  tieBreak(host: Host): number;
+}
 
 /** Fewest tasks of the service first, then fewest of all. */
-export function spreadOrder({ serviceId }: Needs): NodeOrder {
-  return (a, b) => (a.ofService.get(serviceId) ?? 0) - (b.ofService.get(serviceId) ?? 0) || a.tasks - b.tasks;
+function spreadOrder({ serviceId }: Needs): NodeOrder {
+  return { score: (host) => host.tasksOf(serviceId), tieBreak: ({ tasks }) => tasks };
 }
 
 /** The fullest node first, so that others stay free for what is large, or can be switched off. */
-const packOrder: NodeOrder = (a, b) => share(b) - share(a) || b.tasks - a.tasks;
+const packOrder: NodeOrder = { score: (host) => -share(host), tieBreak: ({ tasks }) => -tasks };
 
 /** The order of nodes for a service: spread, unless its label asks for `binpack`. Without reservations nobody knows how full a node is. */
 export function nodeOrder(service: ServiceRow, needs: Needs): NodeOrder {
@@ -21,7 +24,6 @@ export function nodeOrder(service: ServiceRow, needs: Needs): NodeOrder {
 }
 
 /** The greater part that is reserved of a node's processors or memory. */
-function share({ node, nanoCpus, memoryBytes }: Host): number {
-  const own = node.description?.Resources;
-  return Math.max(nanoCpus / (own?.NanoCPUs || 1), memoryBytes / (own?.MemoryBytes || 1));
+function share({ nanoCpus, memoryBytes, ownNanoCpus, ownMemoryBytes }: Host): number {
+  return Math.max(nanoCpus / (ownNanoCpus || 1), memoryBytes / (ownMemoryBytes || 1));
 }

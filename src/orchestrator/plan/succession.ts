@@ -1,9 +1,10 @@
 import type { TaskRow } from "../../model/index.ts";
-import type { Draft, Slot } from "./draft.ts";
+import type { Draft } from "./draft.ts";
 import { excludedBy } from "./filters.ts";
-import { maxStopWaitMs } from "./limits.ts";
+import { maxLostSuccessionMs, maxStopWaitMs } from "./limits.ts";
 import { needsOf } from "./needs.ts";
 import { linesOf } from "./restart.ts";
+import type { Slot } from "./service-tasks.ts";
 import { hasEnded, isRunning, isWanted, rank } from "./states.ts";
 
 const PREPARED = rank("ready");
@@ -24,8 +25,17 @@ function succeed(draft: Draft, line: Slot): void {
     return draft.stop(newest, { by: "restart", message: `task ${works.id} still works`, remove: !isRunning(newest) });
   }
   for (const task of older)
-    if (givesWay(draft, task, newest)) draft.stop(task, { by: newest.reason?.by ?? "restart", message: `task ${newest.id} takes its place` });
+    if (givesWay(draft, task, newest) && !isPostponed(draft, task, newest))
+      draft.stop(task, { by: newest.reason?.by ?? "restart", message: `task ${newest.id} takes its place` });
   if (newest.desiredState === "ready") release(draft, newest, line);
+}
+
+/** Replacing the tasks of lost nodes comes before telling these nodes, which hear nothing, to stop theirs. */
+function isPostponed(draft: Draft, task: TaskRow, newest: TaskRow): boolean {
+  const latest = newest.createdAt + maxLostSuccessionMs;
+  if (!draft.planState.isBusyRecovering || !isRunning(newest) || latest <= draft.context.now || draft.standing(task).kind !== "lost") return false;
+  draft.lookAgain(latest);
+  return true;
 }
 
 /** Whether a task is no longer needed, as the newest of its slot is ready, or in its way. */

@@ -1,8 +1,9 @@
 import type { TaskRow, UpdateConfig } from "../../model/index.ts";
-import type { Draft, Slot } from "./draft.ts";
+import type { Draft } from "./draft.ts";
 import { defaultMonitorMs } from "./limits.ts";
 import { isSpent } from "./restart.ts";
 import { endedEarly } from "./restart-policy.ts";
+import type { Slot } from "./service-tasks.ts";
 import { hasEnded, isRunning, isWanted, nanosToMs } from "./states.ts";
 
 /** How far the update of a service is. Everything is read off its tasks, so that a new leader sees the same. */
@@ -25,13 +26,13 @@ interface SurveyOptions {
   readonly deadlineMs: number;
 }
 
-export function updateProgress(draft: Draft, options: SurveyOptions): UpdateProgress {
+export function updateProgress(draft: Draft, options: SurveyOptions, slots = draft.slots()): UpdateProgress {
   const outdated: Slot[] = [];
   const failed: string[] = [];
   let renewed = 0;
   let busy = 0;
   let watchUntil = 0;
-  for (const [, slot] of draft.slots()) {
+  for (const [, slot] of slots) {
     const newest = slot.find(isWanted) ?? (isSpent(slot) ? slot.find(({ desiredState }) => desiredState !== "remove") : undefined);
     if (newest === undefined) continue;
     if (!draft.isCurrent(newest)) {

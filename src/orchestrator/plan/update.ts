@@ -1,10 +1,11 @@
 import { DurationError, parseDuration } from "../../base/duration.ts";
 import type { ServiceRow, UpdateConfig } from "../../model/index.ts";
-import type { Draft, Slot } from "./draft.ts";
+import type { Draft } from "./draft.ts";
 import { CANARY_LABEL, UPDATE_DEADLINE_LABEL } from "./labels.ts";
 import { defaultUpdateDeadlineMs } from "./limits.ts";
 import { addTask } from "./new-task.ts";
 import { revertService, statusAt } from "./revisions.ts";
+import type { Slot } from "./service-tasks.ts";
 import { isRunning, isWanted, nanosToMs } from "./states.ts";
 import { updateProgress } from "./update-progress.ts";
 
@@ -18,7 +19,8 @@ export function planUpdate(draft: Draft): void {
   if (state === "paused" || state === "rollback_paused") return dropUnfinished(draft);
   const goesOn = state === "updating" || state === "rollback_started";
   const config = (state === "rollback_started" ? service.spec.RollbackConfig : service.spec.UpdateConfig) ?? DEFAULT_CONFIG;
-  const found = updateProgress(draft, { startedAt: goesOn ? startedAt : context.now, config, deadlineMs: deadlineOf(service) });
+  const slots = !goesOn && draft.areSettledCurrent ? draft.openSlots() : draft.slots();
+  const found = updateProgress(draft, { startedAt: goesOn ? startedAt : context.now, config, deadlineMs: deadlineOf(service) }, slots);
   if (!goesOn) {
     if (found.outdated.length === 0) return;
     draft.changeService({ updateStatus: statusAt("updating", "update in progress", context.now) });

@@ -13,6 +13,7 @@ const PLAIN = /^[\x20\x21\x23-\x25\x27-\x3b\x3d\x3f-\x5b\x5d-\x7f]*$/;
 // control characters are what does not lie between the blank and the end
 const SPECIAL = /["\\<>&\u2028\u2029\ud800-\udfff]|[^ -\uffff]/;
 const SURROGATE = /[\ud800-\udfff]/;
+const UNLIKE_GO = /[<>&\u2028\u2029]|\\[bfu]/;
 const LONE = /\p{Surrogate}/gu;
 
 /** Compact JSON with Go's escapes: `<`, `>`, `&`, U+2028 and U+2029 are never written as they are (encoding/json, HTML-safe). */
@@ -31,6 +32,16 @@ export function writeJson(value: JsonValue): string {
     if (member !== undefined) text += `${text.length === 1 ? "" : ","}${quoteJson(name)}:${writeJson(member)}`;
   }
   return `${text}}`;
+}
+
+/** The same text as `writeJson`, by the engine's own writer wherever the two agree: several times as fast for large values. */
+export function writeLargeJson(value: JsonValue): string {
+  try {
+    const text = JSON.stringify(value);
+    return UNLIKE_GO.test(text) ? writeJson(value) : text;
+  } catch {
+    return writeJson(value); // it has a bigint
+  }
 }
 
 /** Whether a JSON value is a list; `Array.isArray` does not narrow read-only ones. */

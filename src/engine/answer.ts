@@ -19,11 +19,15 @@ export function send(response: ServerResponse, { status, body }: EngineResponse,
   const message = status >= 400 ? messageIn(body) : undefined;
   const api = message === PAGE_NOT_FOUND.body.message ? {} : apiHeaders(facts);
   const plain = message !== undefined && version !== undefined && isBefore(version, JSON_FAULTS);
-  const text = body === undefined ? "" : plain ? `${message}\n` : `${writeJson(body as JsonValue)}\n`;
+  const text = body === undefined ? "" : plain ? `${message}\n` : jsonLine(body);
   const type = body === undefined ? {} : { "Content-Type": plain ? "text/plain; charset=utf-8" : "application/json" };
   const length = status === 204 || status === 304 ? {} : { "Content-Length": Buffer.byteLength(text) };
   response.writeHead(status, { ...api, ...type, ...length });
   response.end(text);
+}
+
+function jsonLine(body: unknown): string | Buffer {
+  return body instanceof Uint8Array ? Buffer.concat([body, Buffer.from("\n")]) : `${writeJson(body as JsonValue)}\n`;
 }
 
 export function apiHeaders({ version, experimental, os, server }: ApiFacts): Readonly<Record<string, string>> {

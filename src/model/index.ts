@@ -21,7 +21,7 @@ export { HEEDS_NO_REMOVAL, type Removal, type RemovalCutoffs, type Removed } fro
 export { instanceFault, isAnyAddress, listed, metaFault, nodeFault, serviceFaults, uuidFault, weightsFault } from "./service-rules.ts";
 export type * from "./session.ts";
 export * from "./shapes.ts";
-export { changesOf, withChanges } from "./swarm/assignment-changes.ts";
+export { changesOf, heldIn, usedBy, withChanges, withDelta } from "./swarm/assignment-changes.ts";
 export type * from "./swarm/calls.ts";
 export { type ExpansionContext, expandContainerSpec, expandPayload, taskName } from "./swarm/expand.ts";
 export type { ExplainedTask, Explanation, RebalancePlan } from "./swarm/explanation.ts";

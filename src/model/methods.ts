@@ -35,7 +35,16 @@ const STATUS_MS = 1_500;
 const pairs = dictionary(text);
 const keyRange = optional(record<KeyRange>({ after: byteString, limit: count }));
 const ofService = { service: text, connect: flag, tags: list(text), nodeMeta: pairs, near: text };
-const engineRequest = record<EngineRequest>({ method: text, path: text, query: text, version: text, body: plain, node: text, registryAuth: text });
+const engineRequest = record<EngineRequest>({
+  method: text,
+  path: text,
+  query: text,
+  version: text,
+  body: plain,
+  node: text,
+  registryAuth: text,
+  acceptsBytes: optional(flag),
+});
 const nodeReport = record<NodeReport>({
   nodeId: text,
   description: optional(having({ Hostname: text })),
@@ -208,8 +217,8 @@ export const METHODS = {
   ),
   /** Takes a task of this node out of all traffic. `false`: after `waitMs`, some node may still send it something. */
   "Swarm.Retire": write({ nodeId: text, taskId: text, waitMs: finite }, gives<boolean>()),
-  /** What a node has to run. `changesOnly`: it knows them as of `minIndex`. */
-  "Swarm.Assignments": read({ nodeId: text, changesOnly: optional(flag) }, gives<Assignments>()),
+  /** What a node has to run. `changesOnly`: it knows them as of `minIndex`. `held`: it takes a delta, and has these secrets, configs and networks. */
+  "Swarm.Assignments": read({ nodeId: text, changesOnly: optional(flag), held: optional(list(text)) }, gives<Assignments>()),
   /** The networks of a node's tasks, with all that can be reached there. */
   "Swarm.Networks": read({ nodeId: text }, gives<NodeNetworks>()),
   /** Gives a container that is no task an address on a network; `address`: the one it wants, if any. Rejects with `bad-request` and the reason. */
@@ -218,9 +227,9 @@ export const METHODS = {
   "Swarm.NameAttached": write({ nodeId: text, networkId: text, address: text, names: list(text) }, gives<void>()),
   /** Takes such an address back. */
   "Swarm.Detach": write({ nodeId: text, networkId: text, address: text }, gives<void>()),
-  "Swarm.Services": read({}, gives<readonly ServiceRow[]>()),
-  "Swarm.Tasks": read({}, gives<readonly TaskRow[]>()),
-  "Swarm.Nodes": read({}, gives<readonly NodeRow[]>()),
+  "Swarm.Services": read({ indexOnly: optional(flag) }, gives<readonly ServiceRow[]>()),
+  "Swarm.Tasks": read({ indexOnly: optional(flag) }, gives<readonly TaskRow[]>()),
+  "Swarm.Nodes": read({ indexOnly: optional(flag) }, gives<readonly NodeRow[]>()),
 
   /** `ip:port` of the leader's RPC listener; empty when none is known. */
   "Status.Leader": ask({ datacenter: text }, gives<string>(), { looks: true }),

@@ -17,12 +17,16 @@ export interface ControllerOptions {
   onStatus(status: TaskStatus): void;
 }
 
+const INTERRUPTED = new DOMException("The step is no longer wanted", "AbortError");
+
 /** Takes one task through its states, one step at a time. Nothing that happens to it holds up another one. */
 export class TaskController {
   readonly #with: ControllerOptions;
   #work: Work;
   #status: TaskStatus;
+  /** Ends the step that is under way. Steps share one until it is used. */
   #step: AbortController | undefined;
+  #isLetGo = false;
   #changed: () => void = () => undefined;
   #registered = false;
   #retryMs = RETRY_MIN_MS;
@@ -46,37 +50,35 @@ export class TaskController {
     const before = this.#work.task.desiredState;
     this.#work = work;
     if (before === work.task.desiredState) return;
-    if (isUnwanted(work.task.desiredState)) this.#step?.abort();
+    if (isUnwanted(work.task.desiredState)) this.#interrupt();
     this.#changed();
   }
 
-  /** Goes on until the signal is given. What runs keeps running then. */
-  async run(signal: AbortSignal): Promise<void> {
-    const end = (): void => {
-      this.#step?.abort();
-      this.#changed();
-    };
-    signal.addEventListener("abort", end, { once: true });
-    try {
-      while (!signal.aborted) {
-        const step = nextStep(this.#status.state, this.#work.task.desiredState);
-        switch (step.kind) {
-          case "move":
-            this.#move(step.to, { message: step.message });
-            break;
-          case "work":
-            await this.#take(step.work, signal);
-            break;
-          case "rest":
-            await new Promise<void>((resolve) => (this.#changed = resolve));
-            break;
-          default:
-            unreachable(step);
-        }
+  /** Goes on until `letGo`. */
+  async run(): Promise<void> {
+    while (!this.#isLetGo) {
+      const step = nextStep(this.#status.state, this.#work.task.desiredState);
+      switch (step.kind) {
+        case "move":
+          this.#move(step.to, { message: step.message });
+          break;
+        case "work":
+          await this.#take(step.work);
+          break;
+        case "rest":
+          await new Promise<void>((resolve) => (this.#changed = resolve));
+          break;
+        default:
+          unreachable(step);
       }
-    } finally {
-      signal.removeEventListener("abort", end);
     }
+  }
+
+  /** Ends `run`. What runs keeps running. */
+  letGo(): void {
+    this.#isLetGo = true;
+    this.#interrupt();
+    this.#changed();
   }
 
   /** Ends the task, whatever its state, and removes what is left of it. Only after `run` has ended. */
@@ -86,19 +88,22 @@ export class TaskController {
     await this.#with.driver.remove(this.#work.task.id);
   }
 
-  async #take(work: DriverStep, signal: AbortSignal): Promise<void> {
-    const controller = new AbortController();
-    this.#step = controller;
+  #interrupt(): void {
+    this.#step?.abort(INTERRUPTED);
+    this.#step = undefined;
+  }
+
+  async #take(work: DriverStep): Promise<void> {
+    this.#step ??= new AbortController();
+    const { signal } = this.#step;
     try {
-      await this.#do(work, controller.signal);
+      await this.#do(work, signal);
       this.#retryMs = RETRY_MIN_MS;
     } catch (error) {
-      if (controller.signal.aborted) return; // another step is due, or the agent stops
+      if (signal.aborted) return; // another step is due, or the agent stops
       // What cannot be stopped runs on, so nobody may take it for ended.
       if (work === "stop" || isPassing(error)) await this.#later(error, signal);
       else await this.#fail(error);
-    } finally {
-      this.#step = undefined;
     }
   }
 
@@ -149,12 +154,14 @@ export class TaskController {
     if (!this.#registered) return;
     this.#registered = false;
     const { registrations, clock, logger } = this.#with;
-    const done = new AbortController();
     const out = registrations.deregister(this.#work.task.id).catch((error: unknown) => {
       passBugs(error);
       logger.warn("Cannot deregister a task yet", { task: this.#work.task.id, error: messageOf(error) });
     });
-    await Promise.race([out.finally(() => done.abort()), pause(clock, DEREGISTER_PATIENCE_MS, done.signal)]);
+    await new Promise<void>((resolve, reject) => {
+      const timer = clock.after(DEREGISTER_PATIENCE_MS, resolve);
+      out.then(resolve, reject).finally(() => timer[Symbol.dispose]());
+    });
   }
 
   /** Nobody may find the task any more, or wait for its answer, when it is told to stop. */
@@ -185,7 +192,7 @@ export class TaskController {
       at: this.#with.clock.wall(),
       message: what.message ?? message,
       error: what.error ?? "",
-      containerId: facts?.containerId ?? containerId,
+      containerId: facts?.containerId || containerId,
       pid: facts?.pid ?? pid,
       exitCode: facts === undefined ? exitCode : facts.exitCode,
       ports: facts?.ports ?? ports,

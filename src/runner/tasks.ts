@@ -1,7 +1,7 @@
 import { passBugs } from "../base/assert.ts";
 import { messageOf } from "../base/errors.ts";
 import type { Scope } from "../base/scope.ts";
-import type { Assignments, TaskRow } from "../model/index.ts";
+import { type Assignments, type TaskRow, usedBy } from "../model/index.ts";
 import { type Clock, type Logger, pause } from "../platform/index.ts";
 import { TaskController } from "./controller.ts";
 import { RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
@@ -22,7 +22,6 @@ export interface TasksOptions {
 
 interface Running {
   readonly controller: TaskController;
-  readonly stop: AbortController;
   readonly ended: Promise<void>;
 }
 
@@ -71,13 +70,14 @@ export class Tasks {
         const { value, meta } = await port.assignments(index, signal);
         if (signal.aborted) return;
         waitMs = RETRY_MIN_MS;
+        const delta = value.delta?.since === index ? value.delta : undefined;
         index = meta.index < index ? 0 : meta.index;
         if (value.node === undefined) {
           // Nobody says that its tasks are not wanted: the node may be about to be taken in again.
           await pause(clock, RETRY_MAX_MS, signal);
           continue;
         }
-        this.#take(value);
+        this.#take(value, delta);
         if (strangers) await this.#removeStrangers(new Set(value.tasks.map(({ id }) => id)));
         strangers = false;
       } catch (error) {
@@ -89,14 +89,10 @@ export class Tasks {
     }
   }
 
-  /** Always the whole list, so that what is not in it is not wanted here. */
-  #take({ tasks, secrets, configs, networks }: Assignments): void {
+  /** What is not in the list is not wanted here. `delta` says how it differs from the last one, where that is known. */
+  #take({ tasks, secrets, configs, networks }: Assignments, delta: Assignments["delta"]): void {
     const assigned = { secrets, configs, networks };
-    const wanted = new Set<string>();
-    const usedNetworks = new Set<string>();
-    for (const task of tasks) {
-      wanted.add(task.id);
-      for (const { networkId } of task.networks) usedNetworks.add(networkId);
+    for (const task of delta?.tasks ?? tasks) {
       const known = this.#running.get(task.id);
       if (known === undefined) this.#begin({ task, assigned });
       else {
@@ -106,12 +102,15 @@ export class Tasks {
           this.#with.reporter.status(task.id, known.controller.status);
       }
     }
-    for (const id of this.#running.keys()) {
-      if (!wanted.has(id)) void this.#remove(id);
-    }
+    for (const id of delta?.removed ?? this.#notAmong(tasks)) void this.#remove(id);
     this.#told = true;
-    this.#usedNetworks = usedNetworks;
+    if (delta === undefined || networks.length + this.#usedNetworks.size > 0) this.#usedNetworks = usedBy(tasks).networks;
     this.#keepNetworks();
+  }
+
+  #notAmong(tasks: readonly TaskRow[]): readonly string[] {
+    const wanted = new Set(tasks.map(({ id }) => id));
+    return [...this.#running.keys()].filter((id) => !wanted.has(id));
   }
 
   #keepNetworks(): void {
@@ -129,12 +128,11 @@ export class Tasks {
     const { clock, logger, registrations } = this.#with;
     const driver = this.#with.driverOf(work.task);
     const controller = new TaskController(work, { clock, logger, registrations, driver, onStatus: (status) => this.#with.reporter.status(id, status) });
-    const stop = new AbortController();
-    const ended = controller.run(stop.signal).catch((error: unknown) => {
+    const ended = controller.run().catch((error: unknown) => {
       passBugs(error);
       logger.error("Stopped watching a task", { task: id, error: messageOf(error) });
     });
-    this.#running.set(id, { controller, stop, ended });
+    this.#running.set(id, { controller, ended });
   }
 
   async #remove(id: string): Promise<void> {
@@ -142,7 +140,7 @@ export class Tasks {
     if (running === undefined) return;
     this.#running.delete(id);
     this.#removing.add(id);
-    running.stop.abort();
+    running.controller.letGo();
     await running.ended;
     await this.#until(`remove task ${id}`, () => running.controller.remove());
     this.#with.reporter.forget(id);
@@ -176,7 +174,7 @@ export class Tasks {
   }
 
   async #letGo(): Promise<void> {
-    for (const { stop } of this.#running.values()) stop.abort();
+    for (const { controller } of this.#running.values()) controller.letGo();
     await Promise.all([...this.#running.values()].map(({ ended }) => ended));
   }
 }

@@ -18,6 +18,8 @@ interface Encoded {
 const ENCODED: { readonly [K in CommandType]: Encoded } = { ...COMMANDS, restore: { number: 12, body: restoreStepShape } };
 /** A command whose number has this bit may be left out by servers that do not know it. */
 const IGNORABLE = 0x80;
+/** Entries that this server has written and read back, until it applies them. */
+const READ_BACK = new WeakMap<Uint8Array, Command | undefined>();
 /** Number → command. */
 export const COMMAND_NUMBERS: ReadonlyMap<number, CommandType> = new Map(
   (Object.entries(ENCODED) as [CommandType, Encoded][]).map(([type, { number }]) => [number, type]),
@@ -31,10 +33,10 @@ export function encodeCommand<T extends CommandType>(command: { readonly type: T
   const { number, pack, packedSince = 0, since = 0, unchecked = false }: Encoded = ENCODED[command.type];
   if (since > version) throw new KvorumError("unavailable", `Cannot write "${command.type}" yet: a server of this cluster is of an older version`);
   const body = encodeMsgpack(pack !== undefined && packedSince <= version ? pack(command.body as never) : command.body);
-  if (!unchecked) refuseUnreadable(command.type, body);
   const entry = Buffer.allocUnsafe(body.length + 1);
   entry[0] = number;
   entry.set(body, 1);
+  if (!unchecked) READ_BACK.set(entry, readBack(entry));
   return entry;
 }
 
@@ -43,6 +45,11 @@ export function encodeCommand<T extends CommandType>(command: { readonly type: T
  * and `KvorumError` with code `corrupt` when the body is not what its number promises.
  */
 export function decodeCommand(data: Uint8Array): Command | undefined {
+  const known = READ_BACK.get(data);
+  if (known !== undefined) {
+    READ_BACK.delete(data);
+    return known;
+  }
   const number = data[0];
   if (number === undefined) throw new KvorumError("corrupt", "Cannot read stored data: a command is empty");
   const type = COMMAND_NUMBERS.get(number);
@@ -53,9 +60,9 @@ export function decodeCommand(data: Uint8Array): Command | undefined {
   return { type, body: ENCODED[type].body(decodeMsgpack(data.subarray(1)), type) } as Command;
 }
 
-function refuseUnreadable(type: CommandType, body: Uint8Array): void {
+function readBack(entry: Uint8Array): Command | undefined {
   try {
-    ENCODED[type].body(decodeMsgpack(body), type);
+    return decodeCommand(entry);
   } catch (error) {
     throw new KvorumError("internal", `Cannot write data that could not be read back: ${messageOf(error)}`, { cause: error });
   }

@@ -28,6 +28,17 @@ export class ChunkWriter {
     this.#buffer.set(body, at);
   }
 
+  /** A record whose body is encoded already. */
+  addPieces(record: number, pieces: readonly Uint8Array[]): void {
+    let length = 0;
+    for (const piece of pieces) length += piece.length;
+    let at = this.#begin(record, length);
+    for (const piece of pieces) {
+      this.#buffer.set(piece, at);
+      at += piece.length;
+    }
+  }
+
   addKv(record: number, entry: KvEntry): void {
     const { key, value, session } = entry;
     const head = this.#begin(record, KV_HEAD_BYTES + key.length + value.length + session.length);

@@ -28,8 +28,8 @@ export const TOPIC = {
   objects: (table: string): string => `table ${table}`,
   /** When access control got its last management token of the old kind: the first one, above all. */
   aclBootstrap: "bootstrap of access control",
-  /** What a node of the orchestrator has to run. */
-  assignments: (nodeId: string): string => `assignments of ${nodeId}`,
+  /** What a node of the orchestrator has to run. Joined, which gives a flat string: it is a key of a tree, and is looked up with each task. */
+  assignments: (nodeId: string): string => ["assignments of ", nodeId].join(""),
   /** Networks that containers can be attached to by hand. */
   attachable: "attachable networks",
   /** A network of the orchestrator, and who is on it. */

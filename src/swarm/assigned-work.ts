@@ -1,9 +1,11 @@
 import { KvorumError } from "../base/errors.ts";
-import { type Assignments, type Backend, type Read, withChanges } from "../model/index.ts";
+import { type Assignments, type Backend, heldIn, type Read, type TaskRow, withChanges, withDelta } from "../model/index.ts";
+import { type Clock, pause } from "../platform/index.ts";
 import { assignments } from "./node-calls.ts";
 
 export interface AssignedWorkOptions {
   readonly backend: Backend;
+  readonly clock: Clock;
   readonly nodeId: string;
   /** Ends the question that is under way. */
   readonly signal: AbortSignal;
@@ -16,6 +18,8 @@ export interface AssignedWorkOptions {
 export class AssignedWork {
   readonly #with: AssignedWorkOptions;
   #known: Read<Assignments> | undefined;
+  /** The known tasks. */
+  #byId = new Map<string, TaskRow>();
   #asking: Promise<Read<Assignments>> | undefined;
 
   constructor(options: AssignedWorkOptions) {
@@ -35,18 +39,22 @@ export class AssignedWork {
   async #ask(): Promise<Read<Assignments>> {
     const known = this.#known;
     const answer = known === undefined ? await this.#whole() : ((await this.#changes(known)) ?? (await this.#whole()));
+    if (answer.value.delta === undefined) this.#byId = new Map(answer.value.tasks.map((task) => [task.id, task]));
     this.#known = answer.value.node === undefined ? undefined : answer;
     return answer;
   }
 
   #whole(): Promise<Read<Assignments>> {
-    return assignments(this.#with.backend, { ...this.#with, minIndex: 0, changesOnly: false });
+    return assignments(this.#with.backend, { ...this.#with, minIndex: 0 });
   }
 
   /** `undefined`: what has come does not fit what is known. The server may be behind the one that was asked before, so the leader has to say. */
   async #changes({ value: known, meta: { index } }: Read<Assignments>): Promise<Read<Assignments> | undefined> {
-    const { value, meta } = await assignments(this.#with.backend, { ...this.#with, minIndex: index, changesOnly: true });
-    const whole = meta.index < index ? undefined : withChanges(known, value);
+    const pauseMs = known.delta?.pauseMs ?? 0;
+    if (pauseMs > 0) await pause(this.#with.clock, pauseMs, this.#with.signal);
+    const { value, meta } = await assignments(this.#with.backend, { ...this.#with, minIndex: index, held: heldIn(known) });
+    if (meta.index < index) return undefined;
+    const whole = value.delta === undefined ? withChanges(known, value) : withDelta(known, value, this.#byId);
     return whole && { value: whole, meta };
   }
 }

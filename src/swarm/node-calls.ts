@@ -13,11 +13,14 @@ export interface AssignmentsRequest {
   readonly signal: AbortSignal;
 }
 
-/** `changesOnly`: the assignments are known as of `minIndex`, and only waited for. The first answer comes from the leader. */
-export function assignments(backend: Backend, request: AssignmentsRequest & { readonly changesOnly: boolean }): Promise<Read<Assignments>> {
-  const { nodeId, changesOnly } = request;
+/** `held`: the assignments are known as of `minIndex`, with these secrets, configs and networks, and only waited for. The first answer comes from the leader. */
+export function assignments(backend: Backend, request: AssignmentsRequest & { readonly held?: readonly string[] }): Promise<Read<Assignments>> {
+  const { nodeId, held } = request;
+  const changesOnly = held !== undefined;
   const consistency = changesOnly ? FOLLOW : READ;
-  return waiting(request, (options, onCancel) => backend.call("Swarm.Assignments", { nodeId, changesOnly, options: { ...options, ...consistency } }, onCancel));
+  return waiting(request, (options, onCancel) =>
+    backend.call("Swarm.Assignments", { nodeId, changesOnly, held, options: { ...options, ...consistency } }, onCancel),
+  );
 }
 
 /** The networks of a node's tasks, as soon as they are others. */

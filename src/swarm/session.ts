@@ -46,7 +46,7 @@ export class Session implements AsyncDisposable {
     while (!signal.aborted) {
       const admitted = await this.#enrol(signal);
       if (admitted === undefined) return;
-      const work = new AssignedWork({ backend: agent.ownBackend, nodeId: admitted.nodeId, signal });
+      const work = new AssignedWork({ backend: agent.ownBackend, clock: this.#options.platform.clock, nodeId: admitted.nodeId, signal });
       onAdmitted(admitted, work);
       let index = 0;
       for (let known = true; known && !signal.aborted; ) {

@@ -30,13 +30,12 @@ describe("a task that cannot be stopped", () => {
     const one = task({ Image: "a" });
     const onStatus = ({ state }: TaskStatus): void => void states.push(state);
     const controller = new TaskController({ task: one, assigned }, { clock: realClock, logger: log, driver: driver as Driver, registrations, onStatus });
-    const end = new AbortController();
-    const running = controller.run(end.signal);
+    const running = controller.run();
     await until("it runs", () => states.includes("running"));
     controller.update({ task: { ...one, desiredState: "shutdown" }, assigned });
     await until("it has stopped", () => controller.status.state === "shutdown");
     assert.deepEqual([tries, states.slice(-2)], [3, ["running", "shutdown"]]);
-    end.abort();
+    controller.letGo();
     await running;
   });
 });

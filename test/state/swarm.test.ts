@@ -1,52 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type SwarmChange, type SwarmWritten, type TaskReport, type TaskRow, withChanges } from "../../src/model/index.ts";
-import { encodeCommand, StateStore, WatchSet } from "../../src/state/index.ts";
-
-const pause = async (): Promise<void> => undefined;
-
-class Fixture {
-  readonly store = new StateStore({ pause });
-  #index = 0;
-
-  write(changes: readonly SwarmChange[], whole = false): SwarmWritten {
-    return this.#apply(encodeCommand({ type: "swarm.write", body: { changes, whole, at: 1001 + this.#index } }));
-  }
-
-  report(...reports: readonly TaskReport[]): SwarmWritten {
-    return this.#apply(encodeCommand({ type: "swarm.report", body: { reports, at: 1001 + this.#index } }));
-  }
-
-  #apply(command: Uint8Array): SwarmWritten {
-    this.#index += 1;
-    const result = this.store.apply(this.#index, command);
-    this.store.applied(this.#index);
-    return (result as { readonly value: SwarmWritten }).value;
-  }
-}
-
-const secret = (id: string, name: string, seen?: number): SwarmChange => ({ table: "secrets", seen, put: { id, spec: { Name: name, Labels: {} } } });
-
-type TaskPut = Omit<TaskRow, "createIndex" | "modifyIndex" | "createdAt" | "updatedAt">;
-const PLACED: TaskPut = {
-  id: "",
-  serviceId: "s1",
-  slot: 1,
-  nodeId: "",
-  spec: { ForceUpdate: 0 },
-  serviceName: "web",
-  serviceLabels: {},
-  specIndex: 1,
-  desiredState: "running",
-  status: { state: "assigned", at: 0, message: "", error: "", containerId: "", pid: 0, exitCode: undefined, ports: [] },
-  networks: [],
-  ports: [],
-  genericResources: [],
-  jobIteration: undefined,
-  notBefore: undefined,
-  reason: undefined,
-};
-const task = (id: string, more: Partial<TaskPut> = {}): SwarmChange => ({ table: "tasks", seen: undefined, put: { ...PLACED, ...more, id } });
+import { type SwarmChange, withChanges } from "../../src/model/index.ts";
+import { StateStore, WatchSet } from "../../src/state/index.ts";
+import { Fixture, PLACED, pause, secret, type TaskPut, task } from "./swarm-fixture.ts";
 
 describe("the orchestrator's tables", () => {
   it("keep indexes and times of a row, and find it by id and name", () => {

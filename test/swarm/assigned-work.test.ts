@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Later } from "../../src/base/later.ts";
 import type { AssignedNode, Assignments, Backend, Read, ReadOptions, TaskRow } from "../../src/model/index.ts";
+import { realClock } from "../../src/platform/index.ts";
 import { AssignedWork } from "../../src/swarm/assigned-work.ts";
 
 interface Asked {
@@ -30,7 +31,7 @@ function world() {
     },
   } as unknown as Backend;
   const end = new AbortController();
-  return { asked, end, work: new AssignedWork({ backend, nodeId: "n1", signal: end.signal }) };
+  return { asked, end, work: new AssignedWork({ backend, clock: realClock, nodeId: "n1", signal: end.signal }) };
 }
 const ids = ({ value }: Read<Assignments>): readonly string[] => value.tasks.map(({ id }) => id);
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));

@@ -52,7 +52,7 @@ export class CrowdAgent {
     const backend = new RemoteBackend({ rpc, servers: list, platform, datacenter: "dc1", holdMs: 60_000, defaultWaitMs: 300_000, nobody });
     const admission = { secret, agentName: name, agentId: id, address: host, managerAddress: "", availability: "active" } as const;
     const { nodeId } = await insist(() => backend.call("Swarm.Admit", { admission, options: WRITE }));
-    const work = new AssignedWork({ backend, nodeId, signal: this.#scope.signal });
+    const work = new AssignedWork({ backend, clock: platform.clock, nodeId, signal: this.#scope.signal });
     const port = {
       assignments: (minIndex: number, signal: AbortSignal) => work.read(minIndex, signal),
       report: (told: Parameters<typeof report>[1]) => report(backend, told),
@@ -78,7 +78,7 @@ export class CrowdAgent {
         this.#running.add(task.id);
         return FACTS;
       },
-      ended: (_work, signal) => new Promise((_resolve, reject) => signal.addEventListener("abort", () => reject(new Error("given up")), { once: true })),
+      ended: (_work, signal) => new Promise((_resolve, reject) => signal.addEventListener("abort", () => reject(signal.reason), { once: true })),
       stop: async ({ task }) => {
         this.#running.delete(task.id);
         return FACTS;

@@ -55,6 +55,7 @@ async function handle(call: Call, context: RouteContext): Promise<Answer> {
     body: call.body.length === 0 ? undefined : decodeBody(call.body, (value: JsonValue) => value, "invalid JSON: "),
     node: context.agent.swarm?.nodeId ?? "",
     registryAuth: call.header("x-registry-auth"),
+    acceptsBytes: true,
   };
   const { swarm } = context.agent;
   const token = swarm?.needsNoToken(request) === true ? call.token : await tokenFor(request, call, context);
@@ -69,7 +70,7 @@ async function handle(call: Call, context: RouteContext): Promise<Answer> {
   if (own !== undefined) return shown(await own);
   const waited = call.method === "GET" ? WAITED[request.path] : undefined;
   // the list is read after its index, and may be newer: nobody misses a change
-  const headers = waited === undefined ? [] : metaHeaders((await ask(call, context, waited, { options: readOptions(call, context) })).meta);
+  const headers = waited === undefined ? [] : metaHeaders((await ask(call, context, waited, { indexOnly: true, options: readOptions(call, context) })).meta);
   const response = await context.backend.call("Swarm.Request", { request, options: writeOptions(call, context) });
   return shown((await swarm?.refine?.(request, response)) ?? response, headers);
 }
@@ -91,6 +92,7 @@ async function tokenFor({ method, path }: EngineRequest, { token }: Call, { conf
 }
 
 function shown({ status, body }: EngineResponse, headers: string[] = []): Answer {
+  if (body instanceof Uint8Array) return jsonAnswer(body, headers, status);
   return body === undefined ? emptyAnswer(status) : jsonAnswer(writeJson(body as JsonValue), headers, status);
 }
 

@@ -21,7 +21,7 @@ export function changesOf(assignments: Assignments, since: number): Assignments 
 }
 
 /** The whole assignments from those that are known and an answer with changes. `undefined`: they do not fit together, and have to be asked for as a whole. */
-export function withChanges(known: Assignments, { unchanged, ...told }: Assignments): Assignments | undefined {
+export function withChanges({ delta: _past, ...known }: Assignments, { unchanged, ...told }: Assignments): Assignments | undefined {
   if (unchanged === undefined) return told;
   if (unchanged === "all") return { ...known, node: told.node };
   const versions = new Map(unchanged);
@@ -39,4 +39,38 @@ export function withChanges(known: Assignments, { unchanged, ...told }: Assignme
     networks: joined(known.networks, told.networks),
   };
   return found === versions.size ? whole : undefined;
+}
+
+/** Ids of what these tasks need besides themselves. */
+export function usedBy(tasks: Assignments["tasks"]): Readonly<Record<"secrets" | "configs" | "networks", ReadonlySet<string>>> {
+  const used = { secrets: new Set<string>(), configs: new Set<string>(), networks: new Set<string>() };
+  for (const { spec, networks } of tasks) {
+    for (const { SecretID } of spec.ContainerSpec?.Secrets ?? []) used.secrets.add(SecretID);
+    for (const { ConfigID } of spec.ContainerSpec?.Configs ?? []) used.configs.add(ConfigID);
+    for (const { networkId } of networks) used.networks.add(networkId);
+  }
+  return used;
+}
+
+/** Ids of the secrets, configs and networks among the assignments. */
+export function heldIn({ secrets, configs, networks }: Assignments): readonly string[] {
+  return [...secrets, ...configs, ...networks].map(({ id }) => id);
+}
+
+/** The whole assignments from those that are known and an answer with a delta. `byId` has the known tasks, and is brought up to date. */
+export function withDelta(known: Assignments, told: Assignments, byId: Map<string, Assignments["tasks"][number]>): Assignments {
+  for (const id of told.delta?.removed ?? []) byId.delete(id);
+  for (const task of told.delta?.tasks ?? []) byId.set(task.id, task);
+  const tasks = [...byId.values()];
+  if (heldIn(known).length === 0) return { ...told, tasks };
+  const used = usedBy(tasks);
+  const renewed = new Set(heldIn(told));
+  const kept = <R extends Row>(rows: readonly R[], ids: ReadonlySet<string>): readonly R[] => rows.filter(({ id }) => ids.has(id) && !renewed.has(id));
+  return {
+    ...told,
+    tasks,
+    secrets: kept(known.secrets, used.secrets).concat(told.secrets),
+    configs: kept(known.configs, used.configs).concat(told.configs),
+    networks: kept(known.networks, used.networks).concat(told.networks),
+  };
 }

@@ -15,10 +15,12 @@ export interface EngineRequest {
   readonly node: string;
   /** `X-Registry-Auth`, if any. */
   readonly registryAuth: string;
+  /** A long list may be answered with the bytes of its JSON. */
+  readonly acceptsBytes?: boolean | undefined;
 }
 export interface EngineResponse {
   readonly status: number;
-  /** `undefined`: no body. */
+  /** `undefined`: no body. A `Uint8Array` is JSON already. */
   readonly body: unknown;
 }
 
@@ -41,6 +43,17 @@ export interface Assignments {
   readonly networks: readonly NetworkRow[];
   /** Where only changes were asked for: rows that belong to the lists above and are as they were, by id and `modifyIndex`. */
   readonly unchanged?: "all" | readonly (readonly [id: string, modifyIndex: number])[];
+  /** What has become of the tasks since an index. A server that sends it leaves `tasks` empty, and lists only the other rows that the node lacks. */
+  readonly delta?: AssignmentDelta;
+}
+
+export interface AssignmentDelta {
+  readonly since: number;
+  /** New ones, and those of which something else is wanted. A status that the node has reported is no change. */
+  readonly tasks: readonly TaskRow[];
+  readonly removed: readonly string[];
+  /** How long to wait before asking again. Above 0 only while thousands of tasks change. */
+  readonly pauseMs: number;
 }
 
 /** The networks of a node's tasks, and who can be reached there. */

@@ -14,3 +14,5 @@ export const MAX_CONFIG_BYTES = 1000 * 1024;
 export const MAX_WARNINGS = 10;
 /** Agents whose nodes were removed and that have not joined again. Whoever is forgotten has long been switched off. */
 export const MAX_REMOVED_AGENTS = 1_000;
+/** Rows of a list that are written as JSON in one step, well within a millisecond. */
+export const LIST_CHUNK_ROWS = 16;

@@ -5,6 +5,7 @@ import { badRequest, failure, outOfSequence, refusal } from "./fault.ts";
 import { beginsWithOneOf, type Filters, filtersOf, hasLabels, isOneOf } from "./filters.ts";
 import { managersOf, nodeJson } from "./json/node.ts";
 import { MAX_REMOVED_AGENTS } from "./limits.ts";
+import { listAnswer } from "./list.ts";
 import { looseFlag, versionOf } from "./query.ts";
 import { findNode, hostnameOf, rowsOf } from "./references.ts";
 import { nodeSpec } from "./shapes/objects.ts";
@@ -29,10 +30,7 @@ export const listNodes: Handler = async (call) => {
       isOneOf(filters, "membership", "accepted"),
   );
   const about = { tls: await tlsOf(call), managers: managersOf(call.context) };
-  return answer(
-    200,
-    nodes.map((node) => nodeJson(node, about)),
-  );
+  return listAnswer(call, nodes, (node) => nodeJson(node, about));
 };
 
 async function tlsOf({ view: { cluster } }: Call): Promise<Readonly<Record<string, string>>> {

@@ -5,6 +5,7 @@ import { answer, type Handler } from "./call.ts";
 import { failure } from "./fault.ts";
 import { beginsWithOneOf, type Filters, filtersOf, hasLabels, isOneOf } from "./filters.ts";
 import { taskJson } from "./json/task.ts";
+import { listAnswer } from "./list.ts";
 import { findNode, findService, findTask, rowsOf, taskName } from "./references.ts";
 
 const FILTERS = ["name", "id", "label", "service", "node", "desired-state", "runtime", "_up-to-date"];
@@ -29,12 +30,7 @@ export const listTasks: Handler = (call) => {
   const stranger = states.findIndex((state) => !(TASK_STATES as readonly string[]).includes(state));
   if (stranger !== -1) throw failure(`Invalid desired-state filter: '${given.get("desired-state")?.[stranger]}'`);
   filters.set("desired-state", states);
-  return answer(
-    200,
-    candidates(view, filters)
-      .filter((task) => fits(view, filters, task))
-      .map((task) => taskJson(view, task)),
-  );
+  return listAnswer(call, candidates(view, filters), (task) => (fits(view, filters, task) ? taskJson(view, task) : undefined));
 };
 
 /** `GET /tasks/{id}` */

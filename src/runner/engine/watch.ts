@@ -85,9 +85,10 @@ export class Changes implements Disposable {
   async next(signal: AbortSignal): Promise<void> {
     if (!this.#fresh && !signal.aborted) {
       await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-        signal.addEventListener("abort", () => resolve(), { once: true });
+        this.#wake = () => resolve();
+        signal.addEventListener("abort", this.#wake, { once: true });
       });
+      signal.removeEventListener("abort", this.#wake);
     }
     this.#fresh = false;
   }

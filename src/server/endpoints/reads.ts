@@ -54,16 +54,17 @@ export const READS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "Acl.Read": readAcl,
   "Acl.Self": readOwnToken,
   "Acl.Resolve": readGrants,
-  "Swarm.Assignments": (state, { nodeId, changesOnly, options }, watch) => state.swarm.assignments(nodeId, watch, changesOnly === true ? options.minIndex : 0),
+  "Swarm.Assignments": (state, { nodeId, changesOnly, held, options }, watch) =>
+    state.swarm.assignments(nodeId, watch, changesOnly === true ? options.minIndex : 0, held),
   "Swarm.Authorities": (state, _request, watch) => {
     const { index, value: cluster } = state.swarm.cluster(watch);
     return { index, value: cluster === undefined ? [] : trustedAuthorities(cluster) };
   },
   "Swarm.JoinVersion": (state, { nodeId }, watch) => joinVersion(state, nodeId, watch),
   "Swarm.Networks": (state, { nodeId }, watch) => state.swarm.networksOf(nodeId, watch),
-  "Swarm.Services": (state, _request, watch) => state.swarm.list("services", watch),
-  "Swarm.Tasks": (state, _request, watch) => state.swarm.list("tasks", watch),
-  "Swarm.Nodes": (state, _request, watch) => state.swarm.list("nodes", watch),
+  "Swarm.Services": (state, { indexOnly }, watch) => state.swarm.list("services", watch, indexOnly),
+  "Swarm.Tasks": (state, { indexOnly }, watch) => state.swarm.list("tasks", watch, indexOnly),
+  "Swarm.Nodes": (state, { indexOnly }, watch) => state.swarm.list("nodes", watch, indexOnly),
   "Query.Get": (state, { id }, watch) => {
     checkQueryId(id);
     const { index, value } = state.queries.get(id, watch);

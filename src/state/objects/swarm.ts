@@ -75,7 +75,8 @@ export function isOnNetworks(task: TaskRow): boolean {
 
 function taskTopics(before: TaskRow | undefined, after: TaskRow | undefined): readonly string[] {
   const ofNetworks = networkTopics(before, after);
-  return ofNetworks.length === 0 ? workTopics(before, after) : [...workTopics(before, after), ...ofNetworks];
+  const ofNodes = reassignedNodes(before, after).map(TOPIC.assignments);
+  return ofNetworks.length === 0 ? ofNodes : [...ofNodes, ...ofNetworks];
 }
 
 /** Others wait for whom they can reach, not for what becomes of him. */
@@ -87,13 +88,13 @@ function networkTopics(before: TaskRow | undefined, after: TaskRow | undefined):
   return [...new Set(present.flatMap(({ networks }) => networks.map(({ networkId }) => networkId)))].map(TOPIC.network);
 }
 
-/** A node's agent waits for work, not for the echo of what it reported itself. */
-function workTopics(before: TaskRow | undefined, after: TaskRow | undefined): readonly string[] {
+/** Nodes whose work this change concerns. An agent waits for work, not for the echo of what it reported itself. */
+export function reassignedNodes(before: TaskRow | undefined, after: TaskRow | undefined): readonly string[] {
   const had = before !== undefined && isAssigned(before) ? before : undefined;
   const has = after !== undefined && isAssigned(after) ? after : undefined;
   if (had !== undefined && has !== undefined && isSameWork(had, has)) return NONE;
-  const nodes = had?.nodeId === has?.nodeId ? [has] : [had, has];
-  return nodes.flatMap((task) => (task === undefined ? [] : [TOPIC.assignments(task.nodeId)]));
+  if (had === undefined) return has === undefined ? NONE : [has.nodeId];
+  return has === undefined || has.nodeId === had.nodeId ? [had.nodeId] : [had.nodeId, has.nodeId];
 }
 
 function isSameWork(a: TaskRow, b: TaskRow): boolean {

@@ -1,8 +1,11 @@
 import { CowTree } from "../../base/cow-tree.ts";
 import { decodeMsgpack } from "../../base/msgpack.ts";
+import { shareEqual } from "../../base/share-equal.ts";
 import type { ChunkWriter } from "../snapshot-writer.ts";
 import { type Stored, written } from "../tables/table.ts";
+import { AssignmentHistory } from "./assignment-history.ts";
 import { objectRecord } from "./record.ts";
+import { RowEncoder } from "./row-encoder.ts";
 import type { ObjectRows, ObjectTable, ObjectTableName } from "./table.ts";
 import { OBJECT_TABLE_NAMES, OBJECT_TABLES } from "./tables.ts";
 
@@ -23,6 +26,9 @@ export class ObjectTrees implements Stored {
   readonly names = new CowTree<string>();
   /** By table, group, which one, id → id. Not the row: most changes of a row leave its groups alone, and so this tree. */
   readonly groups = new CowTree<string>();
+  readonly history = new AssignmentHistory(this.rows.nodes);
+  /** The task that was loaded last: the next one mostly has the same specification. */
+  #loaded: Row | undefined;
 
   get trees(): readonly CowTree<unknown>[] {
     return [...Object.values(this.rows), this.names, this.groups] as CowTree<unknown>[];
@@ -30,14 +36,19 @@ export class ObjectTrees implements Stored {
 
   /** Each row with its table's name. */
   freeze(): (to: ChunkWriter) => Iterable<unknown> {
-    const tables = OBJECT_TABLE_NAMES.map((table) => written((this.rows[table] as CowTree<Row>).freeze(), (to, _, row) => to.add(this.record, [table, row])));
+    const tables = OBJECT_TABLE_NAMES.map((table) => {
+      const encoder = new RowEncoder(table);
+      return written((this.rows[table] as CowTree<Row>).freeze(), (to, _, row) => to.addPieces(this.record, encoder.encode(row)));
+    });
     return function* (to) {
       for (const write of tables) yield* write(to);
     };
   }
 
   load(body: Uint8Array): void {
-    this.put(...objectRecord(decodeMsgpack(body)));
+    const [table, row] = objectRecord(decodeMsgpack(body));
+    if (table === "tasks") this.#loaded = shareEqual(row, this.#loaded);
+    this.put(table, row);
   }
 
   /** Puts a row and what is derived from it. Gives the one that it replaces. */

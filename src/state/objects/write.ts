@@ -1,8 +1,10 @@
 import { object, oneOf, optional, type Shape, text, whole } from "../../base/shape.ts";
-import type { ChangeOf, Conflict, ObjectRow, TaskReport, TaskRow, Unstored, Written } from "../../model/index.ts";
+import { shareEqual } from "../../base/share-equal.ts";
+import type { ChangeOf, Conflict, ObjectRow, TaskReport, TaskRow, TaskStatus, Unstored, Written } from "../../model/index.ts";
 import { TOPIC } from "../topics.ts";
 import type { WriteTx } from "../tx.ts";
 import { rowShape } from "./record.ts";
+import { reassignedNodes } from "./swarm.ts";
 import type { ObjectRows, ObjectTableName } from "./table.ts";
 import { definitionOf, type ObjectTrees } from "./trees.ts";
 
@@ -20,6 +22,7 @@ export interface ObjectBatch {
 /** Writes a batch. What was decided on a row that has changed since is left out and told; where the batch is `whole`, all of it is left out then. */
 export function applyObjects(tx: WriteTx, { changes, whole, at }: ObjectBatch): Written {
   const { objects } = tx.tables;
+  objects.history.advance(at);
   const conflicts = whole ? conflictsOf(objects, changes) : [];
   if (conflicts.length > 0) return { index: tx.index, conflicts };
   changes.forEach((change, place) => {
@@ -38,11 +41,15 @@ export function applyObjects(tx: WriteTx, { changes, whole, at }: ObjectBatch): 
 export function applyReports(tx: WriteTx, { reports, at }: { readonly reports: readonly TaskReport[]; readonly at: number }): Written {
   const conflicts: Conflict[] = [];
   const { tasks } = tx.tables.objects.rows;
+  tx.tables.objects.history.advance(at);
+  let previous: TaskStatus | undefined;
   reports.forEach(({ taskId, seen, status }, place) => {
     const task = tasks.get(taskId);
     if (task?.modifyIndex === seen) {
-      const row: TaskRow = { ...task, status };
-      put(tx, "tasks", row, at);
+      previous = shareEqual(status, previous);
+      const row: TaskRow = { ...task, status: previous, modifyIndex: tx.index, updatedAt: at };
+      tasks.set(task.id, row); // a status changes none of its groups
+      changed(tx, "tasks", task, row);
     } else conflicts.push({ at: place, why: task === undefined ? "missing" : "stale" });
   });
   return { index: tx.index, conflicts };
@@ -50,8 +57,7 @@ export function applyReports(tx: WriteTx, { reports, at }: { readonly reports: r
 
 function put(tx: WriteTx, table: ObjectTableName, given: Unstored<ObjectRow>, at: number): void {
   const before: ObjectRow | undefined = tx.tables.objects.rows[table].get(given.id);
-  const times = { createIndex: before?.createIndex ?? tx.index, modifyIndex: tx.index, createdAt: before?.createdAt ?? at, updatedAt: at };
-  const row = { ...given, ...times } as Row;
+  const row = { ...given, createIndex: before?.createIndex ?? tx.index, modifyIndex: tx.index, createdAt: before?.createdAt ?? at, updatedAt: at } as Row;
   tx.tables.objects.put(table, row);
   changed(tx, table, before as Row | undefined, row);
 }
@@ -62,6 +68,10 @@ function changed(tx: WriteTx, table: ObjectTableName, before: Row | undefined, a
   for (const topic of [TOPIC.objects(table), ...(definition.topics?.(before, after) ?? [])]) {
     if (tx.changedTopic(topic)) tx.tables.indexes.rows.set(topic, tx.index);
   }
+  const { history } = tx.tables.objects;
+  const id = (after ?? before)?.id ?? "";
+  if (table === "tasks") for (const nodeId of reassignedNodes(before as TaskRow | undefined, after as TaskRow | undefined)) history.add(nodeId, id, tx.index);
+  else if (table === "nodes" && after === undefined) history.forget(id);
   const what = definition.happened?.(before, after);
   if (what !== undefined) tx.tell({ kind: "happened", what });
 }
@@ -105,9 +115,9 @@ export function changeShape<T extends ObjectTableName>(...tables: readonly T[]):
   return (value, path) => {
     const given = object(value, path);
     const table = oneTable(given["table"], `${path}.table`);
-    const common = { table, seen: optional(whole)(given["seen"], `${path}.seen`) };
+    const seen = optional(whole)(given["seen"], `${path}.seen`);
     const change =
-      given["delete"] === undefined ? { ...common, put: rowShape(table, given["put"], `${path}.put`) } : { ...common, delete: text(given["delete"], path) };
+      given["delete"] === undefined ? { table, seen, put: rowShape(table, given["put"], `${path}.put`) } : { table, seen, delete: text(given["delete"], path) };
     return change as unknown as ChangeOf<Pick<ObjectRows, T>>;
   };
 }

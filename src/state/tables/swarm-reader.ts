@@ -13,6 +13,7 @@ import {
   type SwarmRows,
   type SwarmTable,
   type TaskRow,
+  usedBy,
 } from "../../model/index.ts";
 import { type Indexed, indexed } from "../indexed.ts";
 import { isAssigned, isOnNetworks } from "../objects/swarm.ts";
@@ -84,37 +85,36 @@ export class SwarmReader {
     return this.#indexed(TOPIC.objects("clusters"), watch, clusterOf(this.#from.tables));
   }
 
-  /** A whole table, in the order of the ids. */
-  list<T extends SwarmTable>(table: T, watch?: WatchSet): Indexed<readonly SwarmRows[T][]> {
-    return this.#indexed(TOPIC.objects(table), watch, this.#from.tables.objects.rows[table].valuesUnder("") as readonly SwarmRows[T][]);
+  /** A whole table, in the order of the ids. `indexOnly`: without its rows. */
+  list<T extends SwarmTable>(table: T, watch?: WatchSet, indexOnly = false): Indexed<readonly SwarmRows[T][]> {
+    return this.#indexed(TOPIC.objects(table), watch, indexOnly ? [] : (this.#from.tables.objects.rows[table].valuesUnder("") as readonly SwarmRows[T][]));
   }
 
-  /** What a node has to run. Its index moves when there is other work, not when the node reports on it. `since` above 0: only what has changed after that index. */
-  assignments(nodeId: string, watch?: WatchSet, since = 0): Indexed<Assignments> {
+  /**
+   * What a node has to run. Its index moves when there is other work, not when the node reports on it. `since` above 0: only what has changed after that index.
+   * `held`: the node takes a delta, and has these secrets, configs and networks.
+   */
+  assignments(nodeId: string, watch?: WatchSet, since = 0, held?: readonly string[]): Indexed<Assignments> {
     const { objects, indexes } = this.#from.tables;
-    const { rows } = objects;
-    const row = rows.nodes.get(nodeId);
+    const row = objects.rows.nodes.get(nodeId);
     const node = row === undefined ? undefined : assignedNode(row);
     const topic = TOPIC.assignments(nodeId);
-    if (since > 0 && indexes.rows.get(topic) === since) return this.#indexed(topic, watch, { node, ...NOTHING, unchanged: "all" });
-    const tasks = membersOf(tasksOf(objects), "tasks", "node", nodeId).filter(isAssigned);
-    const [secrets, configs, networks] = [new Set<string>(), new Set<string>(), new Set<string>()];
-    for (const task of tasks) {
-      const container = task.spec.ContainerSpec;
-      for (const { SecretID } of container?.Secrets ?? NOTHING.secrets) secrets.add(SecretID);
-      for (const { ConfigID } of container?.Configs ?? NOTHING.configs) configs.add(ConfigID);
-      for (const { networkId } of task.networks) networks.add(networkId);
+    const index = indexes.rows.get(topic) ?? 0;
+    watchTopics(this.#from, watch, topic);
+    if (since > 0 && index === since) return indexed(index, { node, ...NOTHING, unchanged: "all" });
+    const changed = held === undefined ? undefined : objects.history.after(nodeId, since);
+    if (changed === undefined) {
+      const tasks = membersOf(tasksOf(objects), "tasks", "node", nodeId).filter(isAssigned);
+      const assignments = { node, tasks, ...rowsUsedBy(objects, tasks) };
+      return indexed(index, since > 0 ? changesOf(assignments, since) : assignments);
     }
-    const present = <V>(ids: ReadonlySet<string>, get: (id: string) => V | undefined): readonly V[] =>
-      [...ids].map(get).filter((row): row is NonNullable<typeof row> => row !== undefined);
-    const assignments = {
-      node,
-      tasks,
-      secrets: present(secrets, (id) => rows.secrets.get(id)),
-      configs: present(configs, (id) => rows.configs.get(id)),
-      networks: present(networks, (id) => rows.networks.get(id)),
-    };
-    return this.#indexed(topic, watch, since > 0 ? changesOf(assignments, since) : assignments);
+    const delta = { since, tasks: [] as TaskRow[], removed: [] as string[], pauseMs: objects.history.pauseMs };
+    for (const id of changed) {
+      const task = objects.rows.tasks.get(id);
+      if (task?.nodeId === nodeId && isAssigned(task)) delta.tasks.push(task);
+      else delta.removed.push(id);
+    }
+    return indexed(index, { node, tasks: NOTHING.tasks, ...rowsUsedBy(objects, delta.tasks, held), delta });
   }
 
   /** The networks of a node's tasks, and who can be reached there. */
@@ -180,6 +180,20 @@ function addressesByNode(tasks: readonly TaskRow[], { id, containers = [] }: Net
     }
   }
   return byNode;
+}
+
+/** Secrets and configs that are `held` are left out: their data never changes. */
+function rowsUsedBy(
+  { rows }: Tables["objects"],
+  tasks: readonly TaskRow[],
+  held: readonly string[] = [],
+): Pick<Assignments, "secrets" | "configs" | "networks"> {
+  const { secrets, configs, networks } = usedBy(tasks);
+  return {
+    secrets: [...secrets].flatMap((id) => (held.includes(id) ? [] : (rows.secrets.get(id) ?? []))),
+    configs: [...configs].flatMap((id) => (held.includes(id) ? [] : (rows.configs.get(id) ?? []))),
+    networks: [...networks].flatMap((id) => rows.networks.get(id) ?? []),
+  };
 }
 
 function tasksOf({ rows, groups }: Tables["objects"]): Parameters<typeof membersOf<"tasks">>[0] {

@@ -4,6 +4,7 @@ import { FakeSwarm } from "../support/fake-swarm.ts";
 
 export interface AskOptions {
   readonly version?: string;
+  readonly acceptsBytes?: boolean;
   readonly registryAuth?: string;
   /** The node that is asked. */
   readonly node?: string;

@@ -3,17 +3,23 @@ import type { EngineSettings } from "./runtime.ts";
 
 /** For a node that runs no containers, whatever engine its machine has. */
 const NO_ENGINE = "none";
+/** Each takes about 10 MB, and one of the 1,023 ports of a Linux bridge. */
+const MAX_SPARE_SANDBOXES = 250;
 
-/** Reads `engine`, `engine_api`, `enable_process_tasks` and `publish_path`; notes addresses that are neither a socket nor a TCP address. */
+/** Reads `engine`, `engine_api`, `enable_process_tasks`, `spare_sandboxes` and `publish_path`; notes addresses that are neither a socket nor a TCP address. */
 export function engineSettings(from: Reader): EngineSettings {
   const processes = from.bool("enable_process_tasks");
   const path = from.string("publish_path").trim().toLowerCase() || "auto";
   if (path !== "auto" && path !== "agent" && path !== "kernel") from.errors.push(`publish_path must be auto, agent or kernel, not ${JSON.stringify(path)}`);
   const none = from.string("engine").trim() === NO_ENGINE;
+  const spareSandboxes = from.number("spare_sandboxes", 0);
+  if (spareSandboxes < 0 || spareSandboxes > MAX_SPARE_SANDBOXES)
+    from.errors.push(`spare_sandboxes must be from 0 to ${MAX_SPARE_SANDBOXES}, not ${spareSandboxes}`);
   return {
     host: none ? NO_ENGINE : addressAt(from, "engine"),
     api: addressAt(from, "engine_api"),
     processes,
+    spareSandboxes,
     publishPath: path === "kernel" || path === "agent" ? path : "auto",
   };
 }

@@ -87,6 +87,8 @@ export interface EngineSettings {
   readonly api: string;
   /** Whether tasks may run as plain processes here: those whose image is `process`. A dev agent does unless told otherwise. */
   readonly processes: boolean;
+  /** Containers kept ready, each with a network for a task. */
+  readonly spareSandboxes: number;
   /** Who brings connections from published ports to tasks. */
   readonly publishPath: "auto" | "agent" | "kernel";
 }

@@ -47,3 +47,7 @@ export const OUTPUT_POLL_MS = 1_000;
 export const OUTPUT_LOOK_MS = 60_000;
 /** Name servers that an engine asks for a container. */
 export const maxNameServers = 3;
+/** Sandboxes are made and removed when no task has come or gone for so long: they would slow its start. */
+export const SANDBOX_CALM_MS = 1_000;
+/** Pause after the engine has refused one. */
+export const SANDBOX_RETRY_MS = 60_000;

@@ -29,6 +29,8 @@ export interface RunnerOptions {
   readonly sharedNetworks?: SharedNetworks | undefined;
   /** Of this agent alone: what its tasks need on this machine. Secrets are not among it where the machine can keep files in memory. */
   readonly folder: string;
+  /** Containers to keep ready, each with a network for a task. None when not given. */
+  readonly spareSandboxes?: number;
   /** Plain processes; `undefined`: this node runs none. */
   readonly processes:
     | {
@@ -59,7 +61,7 @@ const PROCESSES_OFF = "plain processes are switched off on this node: start its 
 
 /** Runs the tasks that the servers give this node, until the scope closes: then they run on, and the next runner takes them over. */
 export function startRunner(scope: Scope, options: RunnerOptions): Runner {
-  const { platform, logger, nodeId, port, registrations, tls = () => undefined } = options;
+  const { platform, logger, nodeId, port, registrations, spareSandboxes = 0, tls = () => undefined } = options;
   const { clock } = platform;
   const reporter = new Reporter({ nodeId, port, clock, logger, signal: scope.signal });
   const engine = options.engine === undefined ? undefined : scope.use(new Engine(engineOf(options.engine), clock));
@@ -70,7 +72,7 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
   const containers =
     engine === undefined
       ? undefined
-      : new EngineDriver(scope, { engine, nodeId, clock, logger, files: taskFiles, node, sharedNetworks: options.sharedNetworks });
+      : new EngineDriver(scope, { engine, nodeId, clock, logger, files: taskFiles, node, spareSandboxes, sharedNetworks: options.sharedNetworks });
   const processes =
     options.processes === undefined
       ? undefined
@@ -97,6 +99,7 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
         .map((task) => ({ taskId: task.id, lines: driverOf(task).logs(task, wish, signal) })),
     removeAll: async () => {
       await tasks.removeAll();
+      await containers?.removeSandboxes();
       await taskFiles.removeAll();
     },
   };

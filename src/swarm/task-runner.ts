@@ -108,6 +108,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
       onAttachable: (listener) => overlay.onAttachable(listener),
     },
     folder,
+    spareSandboxes: config.engine.spareSandboxes,
     processes: config.engine.processes ? environment : undefined,
   });
   const teller = new LogSender({ nodeId, backend, runner, logger, clock: platform.clock, signal: scope.signal });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
-import type { ConfigRow, ContainerSpec, LogLine, NetworkRow, SecretRow, TaskRow } from "../../src/model/index.ts";
+import { type ConfigRow, type ContainerSpec, type LogLine, type NetworkRow, type SecretRow, type TaskRow, taskName } from "../../src/model/index.ts";
 import { TestNode } from "../runner/node.ts";
 import { Servers, task } from "../runner/servers.ts";
 import { cannotRun } from "../support/missing.ts";
@@ -43,7 +43,7 @@ describe("tasks as containers of a real Docker engine", { timeout: 300_000 }, ()
     removeFolder(folder);
   });
 
-  const real = (name: string, run: (servers: Servers, on: Daemon, start: () => TestNode) => Promise<void>): void => {
+  const real = (name: string, run: (servers: Servers, on: Daemon, start: (spareSandboxes?: number) => TestNode) => Promise<void>): void => {
     it(name, async (t: TestContext) => {
       if (daemon === undefined) {
         cannotRun(t, `${missing ?? "an engine"} (tasks as containers)`);
@@ -52,8 +52,8 @@ describe("tasks as containers of a real Docker engine", { timeout: 300_000 }, ()
       const engine = daemon.host;
       const servers = new Servers();
       const nodes: TestNode[] = [];
-      const start = (): TestNode => {
-        const node = new TestNode(servers, { engine, folder });
+      const start = (spareSandboxes = 0): TestNode => {
+        const node = new TestNode(servers, { engine, folder, spareSandboxes });
         nodes.push(node);
         return node;
       };
@@ -68,6 +68,43 @@ describe("tasks as containers of a real Docker engine", { timeout: 300_000 }, ()
     });
   };
   const idle = (more: ContainerSpec = {}, row: Partial<TaskRow> = {}): TaskRow => task({ Image: "busybox:latest", Args: IDLE, ...more }, row);
+
+  const sandboxes = async (engine: Daemon, ...flags: readonly string[]): Promise<readonly string[]> =>
+    (await engine.docker("ps", "-q", "--no-trunc", "--filter", "label=io.kvorum.sandbox", ...flags)).split("\n").filter((id) => id !== "");
+  const shown = async (engine: Daemon, id: string, field: string): Promise<string> => (await engine.docker("inspect", "-f", `{{.${field}}}`, id)).trim();
+
+  real("join a spare sandbox where they can, keep it over a restart of the agent, and leave none behind", async (servers, engine, start) => {
+    const first = start(2);
+    await until("two are spare", async () => (await sandboxes(engine)).length === 2, 60_000);
+    const [plain, named] = [idle(), idle({ Hostname: "own" })];
+    servers.assign(plain);
+    servers.assign(named);
+    const modeOf = async ({ id }: TaskRow): Promise<string> => shown(engine, (await servers.reached(id, "running")).containerId, "HostConfig.NetworkMode");
+    const [kind, sandbox = ""] = (await modeOf(plain)).split(":");
+    assert.equal(kind, "container");
+    assert.doesNotMatch(await modeOf(named), /^container:/);
+    assert.equal(first.registered.get(plain.id)?.address, await shown(engine, sandbox, "NetworkSettings.Networks.bridge.IPAddress"));
+    await until("it is replaced", async () => (await sandboxes(engine)).length === 3, 60_000);
+
+    await first[Symbol.asyncDispose]();
+    start(0);
+    await until("only the one in use is left", async () => (await sandboxes(engine, "-a")).join() === sandbox, 60_000);
+    await engine.docker("kill", taskName(plain));
+    await until("it has gone with its task", async () => (await sandboxes(engine, "-a")).length === 0, 60_000);
+  });
+
+  real("fail when their sandbox is removed, and the node makes new sandboxes until it leaves", async (servers, engine, start) => {
+    const node = start(2);
+    await until("two are spare", async () => (await sandboxes(engine)).length === 2, 60_000);
+    const one = idle();
+    servers.assign(one);
+    const { containerId } = await servers.reached(one.id, "running");
+    await engine.docker("rm", "-f", (await shown(engine, containerId, "HostConfig.NetworkMode")).replace("container:", ""));
+    assert.match((await servers.reached(one.id, "failed")).error, /the sandbox that held its network has ended/);
+    await until("two are spare again", async () => (await sandboxes(engine)).length === 2, 60_000);
+    await node.runner.removeAll();
+    assert.deepEqual(await sandboxes(engine, "-a"), []);
+  });
 
   real("run, are registered, stop, and leave nothing when their record goes", async (servers, engine, start) => {
     const node = start();

@@ -22,7 +22,7 @@ describe("tasks as containers", () => {
     const tasks = Array.from({ length: 20 }, () => task({ Image: "a" }));
     for (const one of tasks) servers.assign(one);
     for (const { id } of tasks) await servers.reached(id, "running");
-    await until("they are watched", () => engine.calls.length >= 1 + 20 * 4);
+    await until("they are watched", () => engine.calls.filter((call) => call === "GET * json").length >= 40);
     const counts = Object.fromEntries(["POST create", "POST * start", "GET * json"].map((call) => [call, engine.calls.filter((one) => one === call).length]));
     assert.deepEqual(counts, { "POST create": 20, "POST * start": 20, "GET * json": 40 });
   });

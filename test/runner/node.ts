@@ -17,7 +17,7 @@ export class TestNode implements AsyncDisposable {
   readonly log: string[] = [];
   readonly runner: Runner;
 
-  constructor(port: Servers, options: Pick<RunnerOptions, "engine" | "folder" | "sharedNetworks"> & { readonly processes?: boolean }) {
+  constructor(port: Servers, options: Pick<RunnerOptions, "engine" | "folder" | "sharedNetworks" | "spareSandboxes"> & { readonly processes?: boolean }) {
     const platform = realPlatform(this.scope, { log: { level: "debug", write: (line) => this.log.push(line) } });
     this.runner = startRunner(this.scope, {
       nodeId: NODE,
@@ -34,6 +34,7 @@ export class TestNode implements AsyncDisposable {
       },
       engine: options.engine,
       sharedNetworks: options.sharedNetworks,
+      spareSandboxes: options.spareSandboxes ?? 0,
       folder: options.folder,
       processes: options.processes === true ? { workingFolder: "/", env: process.env } : undefined,
     });

@@ -69,6 +69,10 @@ export const ENGINE: readonly SettingEntry[] = [
     },
   ),
   text("engine_api", "Where the Docker Engine API is served for the whole cluster: unix://PATH or tcp://IP:PORT.", { flag: "engine-api", own: true }),
+  int("spare_sandboxes", "Containers kept ready, each with a network for a task: tasks without ports or networks start faster.", {
+    flag: "spare-sandboxes",
+    own: true,
+  }),
   bool("enable_process_tasks", "Lets tasks whose image is `process` run as plain processes here. On with -dev.", {
     inDev: true,
     flag: "enable-process-tasks",

@@ -16,6 +16,7 @@ import { Images } from "./images.ts";
 import { type Inspected, inspectedOf } from "./inspected.ts";
 import { containerLogs } from "./logs.ts";
 import { EngineNetworks } from "./networks.ts";
+import { fitsSandbox, Sandboxes } from "./sandboxes.ts";
 import { type Changes, ContainerWatch } from "./watch.ts";
 
 export interface EngineDriverOptions {
@@ -25,6 +26,7 @@ export interface EngineDriverOptions {
   readonly nodeId: string;
   readonly files: TaskFiles;
   readonly sharedNetworks: SharedNetworks | undefined;
+  readonly spareSandboxes: number;
   node(): Promise<NodeDescription>;
 }
 
@@ -33,6 +35,7 @@ export class EngineDriver implements Driver {
   readonly #with: EngineDriverOptions;
   readonly #engine: Engine;
   readonly #watch: ContainerWatch;
+  readonly #sandboxes: Sandboxes;
   readonly #images: Images;
   readonly #networks: EngineNetworks;
   /** Tasks whose containers were made a moment ago, so that nobody can have started them. */
@@ -41,7 +44,8 @@ export class EngineDriver implements Driver {
   constructor(scope: Scope, options: EngineDriverOptions) {
     this.#with = options;
     this.#engine = options.engine;
-    this.#watch = new ContainerWatch(scope, options);
+    this.#watch = new ContainerWatch(scope, { ...options, taskIn: (sandbox) => this.#sandboxes.taskIn(sandbox) });
+    this.#sandboxes = new Sandboxes(scope, { ...options, watch: this.#watch });
     this.#images = new Images(options.engine);
     this.#networks = new EngineNetworks(scope, options);
     const { sharedNetworks } = options;
@@ -51,7 +55,8 @@ export class EngineDriver implements Driver {
   async prepare(work: Work, signal: AbortSignal): Promise<void> {
     const { task } = work;
     const { spec } = expanded(task, await this.#with.node());
-    const attachments = await this.#networks.attach(work);
+    const sandbox = fitsSandbox(task, spec) ? await this.#sandboxes.take(task.id) : undefined;
+    const attachments = { ...(await this.#networks.attach(work)), ...(sandbox !== undefined && { mode: `container:${sandbox}` }) };
     const payloads = payloadsOf(spec);
     // The engine wants to see the files; their content comes when the container starts.
     if (payloads.length > 0) await this.#with.files.makeFolder(task.id, { uid: -1, gid: -1 });
@@ -71,14 +76,15 @@ export class EngineDriver implements Driver {
     let seen = this.#fresh.delete(work.task.id) ? undefined : await this.#inspect(work.task, signal);
     if (seen === undefined || !seen.started) {
       await this.#writePayloads(work);
-      await refused(() => this.#engine.ask({ method: "POST", path: `${path}/start`, signal }), { prefix: START_FAILED });
+      await refused(() => this.#sandboxes.during(this.#engine.ask({ method: "POST", path: `${path}/start`, signal })), { prefix: START_FAILED });
       seen = await this.#inspect(work.task, signal);
     }
     while (seen.running && seen.health === "starting") {
       await changes.next(signal);
       seen = await this.#inspect(work.task, signal);
     }
-    return seen.running && seen.health !== "unhealthy" ? seen.facts : undefined;
+    if (!seen.running || seen.health === "unhealthy") return undefined;
+    return seen.sandbox === undefined ? seen.facts : { ...seen.facts, address: (await this.#sandboxes.inspect(seen.sandbox))?.facts.address ?? "" };
   }
 
   async ended({ task }: Work, signal: AbortSignal): Promise<Ending> {
@@ -87,11 +93,15 @@ export class EngineDriver implements Driver {
     for (;;) {
       const seen = await this.#inspect(task, signal).catch((error: unknown) => removed(error, task, changes));
       if (!seen.running) {
+        this.#sandboxes.release(task.id);
         await this.#with.files.remove(task.id);
         return { facts: seen.facts, fault: fault || seen.error };
       }
       if (seen.health === "unhealthy") {
         fault = "dockerexec: unhealthy container";
+        await this.#end(task);
+      } else if (seen.sandbox !== undefined && (await this.#sandboxes.inspect(seen.sandbox))?.running !== true) {
+        fault = "the sandbox that held its network has ended";
         await this.#end(task);
       } else await changes.next(signal);
     }
@@ -102,6 +112,7 @@ export class EngineDriver implements Driver {
       await this.#end(task);
       await this.#with.files.remove(task.id);
       const seen = await this.#inspect(task, undefined);
+      this.#sandboxes.release(task.id);
       return seen.started ? seen.facts : undefined;
     } catch (error) {
       if (isStatus(error, 404)) return undefined;
@@ -116,10 +127,17 @@ export class EngineDriver implements Driver {
 
   async remove(taskId: string): Promise<void> {
     this.#fresh.delete(taskId);
-    for (const { id } of await this.#watch.list(taskId)) {
+    for (const { id, sandbox } of await this.#watch.list(taskId)) {
+      if (sandbox !== undefined) this.#sandboxes.adopt(taskId, sandbox);
       await refused(() => this.#engine.ask({ method: "DELETE", path: `/containers/${id}?force=1&v=1` }), { but: [404, 409] }); // gone, or going
     }
+    this.#sandboxes.release(taskId);
     await this.#with.files.remove(taskId);
+  }
+
+  /** For a node that leaves its cluster, after its tasks. */
+  async removeSandboxes(): Promise<void> {
+    await this.#sandboxes.removeAll();
   }
 
   async existing(): Promise<readonly string[]> {
@@ -163,7 +181,9 @@ export class EngineDriver implements Driver {
   }
 
   async #inspect(task: TaskRow, signal: AbortSignal | undefined): Promise<Inspected> {
-    return inspectedOf(await this.#engine.object({ method: "GET", path: `/containers/${taskName(task)}/json`, signal }));
+    const seen = inspectedOf(await this.#engine.object({ method: "GET", path: `/containers/${taskName(task)}/json`, signal }));
+    if (seen.sandbox !== undefined) this.#sandboxes.adopt(task.id, seen.sandbox);
+    return seen;
   }
 
   async #writePayloads(work: Work): Promise<void> {
@@ -198,10 +218,10 @@ function isStatus(error: unknown, status: number): boolean {
 }
 
 /** Somebody has removed the container: its end has been told, or it was by force. */
-function removed(error: unknown, { status }: TaskRow, { exitCode }: Changes): Pick<Inspected, "running" | "health" | "error" | "facts"> {
+function removed(error: unknown, { status }: TaskRow, { exitCode }: Changes): Pick<Inspected, "running" | "health" | "error" | "sandbox" | "facts"> {
   if (!isStatus(error, 404)) throw error;
   const facts = { containerId: status.containerId, pid: 0, exitCode: exitCode ?? KILLED, ports: status.ports, address: "", hasHealthCheck: false };
-  return { running: false, health: "none", error: "", facts };
+  return { running: false, health: "none", error: "", sandbox: undefined, facts };
 }
 
 /** Docker docs, secrets and configs: relative names lie below a folder of their kind. */

@@ -12,6 +12,8 @@ export interface Inspected {
   readonly outOfMemory: boolean;
   /** What the engine says of a start that failed. */
   readonly error: string;
+  /** Id of the container whose network it has joined, if any. */
+  readonly sandbox: string | undefined;
   readonly facts: Facts;
 }
 
@@ -30,6 +32,7 @@ export function inspectedOf(container: JsonObject): Inspected {
     health: health === "starting" || health === "healthy" || health === "unhealthy" ? health : "none",
     outOfMemory: state["OOMKilled"] === true,
     error: String(state["Error"] ?? ""),
+    sandbox: sandboxOf(container),
     facts: {
       containerId: String(container["Id"] ?? ""),
       pid: Number(state["Pid"] ?? 0),
@@ -39,6 +42,11 @@ export function inspectedOf(container: JsonObject): Inspected {
       hasHealthCheck: health !== "none",
     },
   };
+}
+
+/** The container whose network another one has joined; lists tell it too. */
+export function sandboxOf(container: JsonObject): string | undefined {
+  return /^container:(.+)$/.exec(String(objectIn(container, "HostConfig")["NetworkMode"]))?.[1];
 }
 
 /** On the engine's own bridge, or on the first network that has given it one. */

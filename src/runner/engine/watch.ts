@@ -1,14 +1,17 @@
-import { isJsonObject } from "../../base/json.ts";
+import { isJsonObject, type JsonObject } from "../../base/json.ts";
 import type { Scope } from "../../base/scope.ts";
 import { type Engine, followEvents } from "../../docker/index.ts";
 import type { Clock, Logger } from "../../platform/index.ts";
-import { LABEL_NODE_ID, LABEL_TASK_ID } from "../names.ts";
+import { LABEL_NODE_ID, LABEL_SANDBOX, LABEL_TASK_ID } from "../names.ts";
+import { objectIn, sandboxOf } from "./inspected.ts";
 
 export interface WatchOptions {
   readonly engine: Engine;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly nodeId: string;
+  /** The task that uses a sandbox. */
+  taskIn(sandbox: string): string | undefined;
 }
 
 /** The containers of this node's tasks: which there are, and when something happens to one. */
@@ -24,8 +27,10 @@ export class ContainerWatch {
         clock,
         signal,
         filters: { type: ["container"], label: [`${LABEL_NODE_ID}=${nodeId}`], event: ["die", "destroy", "health_status"] },
-        onEvent: ({ attributes }) => {
-          for (const changes of this.#followers.get(attributes[LABEL_TASK_ID] ?? "") ?? []) changes.tell(attributes["exitCode"]);
+        onEvent: ({ id, attributes }) => {
+          const taskId = attributes[LABEL_TASK_ID];
+          if (taskId !== undefined) this.tell(taskId, attributes["exitCode"]);
+          else for (const key of [LABEL_SANDBOX, options.taskIn(id) ?? ""]) this.tell(key);
         },
         // Whatever happened while nobody listened: each task looks for itself.
         onConnected: () => {
@@ -36,7 +41,7 @@ export class ContainerWatch {
     );
   }
 
-  /** What happens to a task's container from now on, until disposed. */
+  /** What happens to a task's container from now on, until disposed. `LABEL_SANDBOX` stands for all sandboxes. */
   follow(taskId: string): Changes {
     const changes = new Changes(() => {
       followers.delete(changes);
@@ -47,15 +52,24 @@ export class ContainerWatch {
     return changes;
   }
 
+  tell(taskId: string, exitCode?: string): void {
+    for (const changes of this.#followers.get(taskId) ?? []) changes.tell(exitCode);
+  }
+
   /** Containers of this node's tasks, running or not; with an id only those of this task. */
-  async list(taskId?: string): Promise<readonly { readonly id: string; readonly taskId: string }[]> {
-    const labels = [`${LABEL_NODE_ID}=${this.#with.nodeId}`, ...(taskId === undefined ? [] : [`${LABEL_TASK_ID}=${taskId}`])];
-    const filters = encodeURIComponent(JSON.stringify({ label: labels }));
-    const all = await this.#with.engine.list({ method: "GET", path: `/containers/json?all=1&filters=${filters}` });
-    return all.filter(isJsonObject).flatMap((container) => {
-      const own = container["Labels"];
-      return isJsonObject(own) ? [{ id: String(container["Id"]), taskId: String(own[LABEL_TASK_ID] ?? "") }] : [];
-    });
+  async list(taskId?: string): Promise<readonly { readonly id: string; readonly taskId: string; readonly sandbox: string | undefined }[]> {
+    const all = await this.all(undefined, taskId === undefined ? LABEL_TASK_ID : `${LABEL_TASK_ID}=${taskId}`);
+    return all.map((container) => ({
+      id: String(container["Id"]),
+      taskId: String(objectIn(container, "Labels")[LABEL_TASK_ID]),
+      sandbox: sandboxOf(container),
+    }));
+  }
+
+  /** All containers of this node that have these labels, sandboxes too, as the engine lists them. */
+  async all(signal?: AbortSignal, ...labels: readonly string[]): Promise<readonly JsonObject[]> {
+    const filters = encodeURIComponent(JSON.stringify({ label: [`${LABEL_NODE_ID}=${this.#with.nodeId}`, ...labels] }));
+    return (await this.#with.engine.list({ method: "GET", path: `/containers/json?all=1&filters=${filters}`, signal })).filter(isJsonObject);
   }
 }
 

@@ -64,6 +64,8 @@ export const JOURNAL_EVENTS_MAX = 5_000;
 export const JOURNAL_BEAT_MS = 5_000;
 /** Reads that one stream follows: their names must fit into the head of a request. */
 export const STREAM_WATCHES_MAX = 4_096;
+/** Characters of events that go out together. Thousands of large answers would not fit into one string. */
+export const STREAM_EVENTS_MAX = 256 * 1024 * 1024;
 /** Up to so many of them each event has an id, which holds an index for each. */
 export const RESUMED_WATCHES = 32;
 /** A followed read that has ended without news is repeated after this, and after the other when it failed, as all do while nobody leads. */

@@ -2,11 +2,13 @@ import { quoteJson } from "../base/json.ts";
 import type { Answer, Live } from "./answer.ts";
 import { Call, type CallSource } from "./call.ts";
 import { Gate } from "./gate.ts";
-import { JOURNAL_BEAT_MS, RESUMED_WATCHES, WATCH_AGAIN_MS, WATCH_FAILED_MS } from "./limits.ts";
+import { JOURNAL_BEAT_MS, RESUMED_WATCHES, STREAM_EVENTS_MAX, WATCH_AGAIN_MS, WATCH_FAILED_MS } from "./limits.ts";
 import { Query } from "./query.ts";
 import type { Resolved } from "./resolve.ts";
 import type { Route, RouteContext } from "./route.ts";
 import { runCollected } from "./run.ts";
+
+const TOO_LARGE = quoteJson(`The answers that are due on this stream exceed ${STREAM_EVENTS_MAX / 2 ** 20} MiB together`);
 
 /** A read that a stream repeats whenever its answer has changed. */
 export interface Watched {
@@ -51,19 +53,27 @@ export class WatchStream implements Live {
       });
     }
     const tell: Tell = (from, event, facts) => {
+      if (event === "change" && waiting.length + facts.length * from.watchers > STREAM_EVENTS_MAX) return from.refuse(413, TOO_LARGE);
       if (event === "change") told.push(from);
       if (waiting === "") clock.soon(send);
       const id = followed.length > RESUMED_WATCHES ? "" : `id: ${followed.map(({ index }) => index).join(".")}\n`;
-      waiting += `${id}event: ${event}\ndata: ${facts}\n\n`;
+      waiting += `${id}event: ${event}\ndata: ${facts}\n\n`.repeat(from.watchers);
     };
     const gate = new Gate(this.#context.config);
-    const followed = this.#watched.map((watched) => new Followed({ watched, call: this.#call, context: this.#context, gate, tell }));
-    for (const one of followed) one.ask();
+    const reads = new Map<string, Followed>();
+    const followed = this.#watched.map((watched) => {
+      const key = `${watched.index} ${watched.name}`;
+      const read = reads.get(key) ?? new Followed({ watched, call: this.#call, context: this.#context, gate, tell });
+      reads.set(key, read);
+      read.watchers += 1;
+      return read;
+    });
+    for (const one of reads.values()) one.ask();
     return {
       [Symbol.dispose]: () => {
         closed = true;
         beat[Symbol.dispose]();
-        for (const one of followed) one.stop();
+        for (const one of reads.values()) one.stop();
       },
     };
   }
@@ -88,6 +98,8 @@ class Followed implements CallSource {
   readonly remotePort: number | undefined;
   readonly stream: AsyncIterable<Uint8Array>;
   index: number;
+  /** How often the client has asked for just this: it is read once, and each gets its event. */
+  watchers = 0;
   readonly #options: FollowedOptions;
   readonly #quotedName: string;
   #cancel: (() => void) | undefined;
@@ -141,10 +153,19 @@ class Followed implements CallSource {
       this.#pause = context.platform.clock.after(answer.status >= 500 ? WATCH_FAILED_MS : WATCH_AGAIN_MS, this.ask);
       return;
     }
-    const isRefused = Number.isNaN(index); // every answer of a read has one
-    if (!isRefused) this.index = index;
-    tell(this, isRefused ? "refused" : "change", `{"Watch":${this.#quotedName},"Status":${answer.status},"Index":${this.index},"Body":${bodyOf(answer)}}`);
+    if (Number.isNaN(index)) return this.refuse(answer.status, bodyOf(answer)); // every answer of a read has one
+    this.index = index;
+    tell(this, "change", this.#facts(answer.status, bodyOf(answer)));
   };
+
+  /** Ends this read; `body` is JSON. */
+  refuse(status: number, body: string): void {
+    this.#options.tell(this, "refused", this.#facts(status, body));
+  }
+
+  #facts(status: number, body: string): string {
+    return `{"Watch":${this.#quotedName},"Status":${status},"Index":${this.index},"Body":${body}}`;
+  }
 }
 
 /** JSON as it is, other text as a JSON string. */

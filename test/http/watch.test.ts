@@ -94,6 +94,22 @@ async function follow(
 }
 
 describe("many reads on one connection", () => {
+  it("read once what is asked for twice, and tell it twice", async () => {
+    const keys = new Keys();
+    const { port } = await start(keys.script);
+    const told = await follow(port, "/v1/watch?on=kv/a&on=kv/b&on=kv/a", { count: 3 });
+    assert.deepEqual(told.map(({ data }) => data.Watch).sort(), ["kv/a", "kv/a", "kv/b"]);
+    assert.equal(told.at(-1)?.id, "5.5.5");
+    assert.equal(keys.asked.filter((line) => line.startsWith("a 0")).length, 1);
+  });
+
+  it("refuse answers that are too large together", async () => {
+    const value = utf8ToByteString("x".repeat(512 * 1024));
+    const { port } = await start({ "KV.Get": () => ({ value: { ...ENTRY, value }, meta: META }) });
+    const [first] = await follow(port, `/v1/watch?${"on=kv/a&".repeat(1_000)}`, { count: 1 });
+    assert.deepEqual([first?.event, first?.data.Status, first?.data.Body], ["refused", 413, "The answers that are due on this stream exceed 256 MiB together"]);
+  });
+
   it("tell what there is, then every change, and go on behind the last id", async () => {
     const keys = new Keys();
     const { port } = await start(keys.script);

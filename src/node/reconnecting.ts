@@ -1,5 +1,5 @@
 import type { Gossip } from "../gossip/index.ts";
-import { type Clock, formatAddress, parseAddress } from "../platform/index.ts";
+import { type Clock, formatAddress, parseAddress, untilAligned } from "../platform/index.ts";
 import type { RaftNode } from "../raft/index.ts";
 import type { Rpc } from "../rpc/index.ts";
 import { RECONNECT_MS } from "./limits.ts";
@@ -36,7 +36,7 @@ export function reconnect({ lan, agents, rpc, raft, clock }: Reconnecting): Disp
     const joined = places.length === 0 || lan.stopped ? Promise.resolve() : lan.join(places).then(() => undefined);
     joined
       .finally(() => {
-        if (!stopped) timer = clock.after(RECONNECT_MS, look);
+        if (!stopped) timer = clock.after(untilAligned(clock.now(), RECONNECT_MS), look);
       })
       .catch(() => undefined); // a join does not reject
   };

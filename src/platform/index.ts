@@ -1,3 +1,4 @@
+export { untilAligned } from "./aligned.ts";
 export { realClock } from "./clock.ts";
 export { ConnectError } from "./connect-error.ts";
 export { nextCronTime } from "./cron.ts";

@@ -1,3 +1,4 @@
+import { untilAligned } from "./aligned.ts";
 import { LAG_PROBE_MS, STALL_MS } from "./limits.ts";
 import type { Histogram, LoopLag } from "./ports.ts";
 
@@ -5,13 +6,12 @@ import type { Histogram, LoopLag } from "./ports.ts";
 export class LoopLagProbe implements LoopLag, Disposable {
   readonly #listeners = new Set<(lagMs: number) => void>();
   readonly #histogram: Histogram;
-  readonly #timer: NodeJS.Timeout;
-  #asked = performance.now();
+  #timer: NodeJS.Timeout | undefined;
+  #dueAt = 0;
 
   constructor(histogram: Histogram) {
     this.#histogram = histogram;
-    this.#timer = setInterval(() => this.#probe(), LAG_PROBE_MS);
-    this.#timer.unref();
+    this.#wait(performance.now());
   }
 
   onStall(listener: (lagMs: number) => void): Disposable {
@@ -20,14 +20,20 @@ export class LoopLagProbe implements LoopLag, Disposable {
   }
 
   [Symbol.dispose](): void {
-    clearInterval(this.#timer);
+    clearTimeout(this.#timer);
     this.#listeners.clear();
+  }
+
+  #wait(now: number): void {
+    const waitMs = untilAligned(now, LAG_PROBE_MS);
+    this.#dueAt = now + waitMs;
+    this.#timer = setTimeout(() => this.#probe(), waitMs).unref();
   }
 
   #probe(): void {
     const now = performance.now();
-    const lagMs = Math.max(0, now - this.#asked - LAG_PROBE_MS);
-    this.#asked = now;
+    const lagMs = Math.max(0, now - this.#dueAt);
+    this.#wait(now);
     this.#histogram.observe(lagMs);
     if (lagMs > STALL_MS) for (const listener of this.#listeners) listener(lagMs);
   }

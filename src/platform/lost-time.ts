@@ -1,3 +1,4 @@
+import { untilAligned } from "./aligned.ts";
 import { LOST_TIME_PROBE_MS } from "./limits.ts";
 import type { Clock } from "./ports.ts";
 
@@ -27,8 +28,9 @@ export class LostTime implements Disposable {
   }
 
   #wait(): void {
-    this.#dueAt = this.#clock.now() + LOST_TIME_PROBE_MS;
-    this.#timer = this.#clock.after(LOST_TIME_PROBE_MS, () => {
+    const waitMs = untilAligned(this.#clock.now(), LOST_TIME_PROBE_MS);
+    this.#dueAt = this.#clock.now() + waitMs;
+    this.#timer = this.#clock.after(waitMs, () => {
       this.#probe();
       this.#wait();
     });

@@ -1,6 +1,7 @@
 import { readdirSync } from "node:fs";
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics } from "node:v8";
+import { untilAligned } from "./aligned.ts";
 import type { RealMetrics } from "./metrics.ts";
 
 const TURN_OVER_EVERY_MS = 1000;
@@ -10,12 +11,16 @@ export function declareRuntimeMetrics(metrics: RealMetrics): Disposable {
   declareMemory(metrics);
   declareProcess(metrics);
   const gc = observeGarbageCollection(metrics);
-  const timer = setInterval(() => metrics.turnOver(), TURN_OVER_EVERY_MS);
-  timer.unref();
+  const later = (): NodeJS.Timeout => setTimeout(turnOver, untilAligned(performance.now(), TURN_OVER_EVERY_MS)).unref();
+  const turnOver = (): void => {
+    timer = later();
+    metrics.turnOver();
+  };
+  let timer = later();
   return {
     [Symbol.dispose]() {
       gc.disconnect();
-      clearInterval(timer);
+      clearTimeout(timer);
     },
   };
 }

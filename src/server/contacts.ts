@@ -1,6 +1,6 @@
 import { inBackground } from "../base/background.ts";
 import { messageOf } from "../base/errors.ts";
-import { Recurring } from "../platform/index.ts";
+import { Recurring, untilAligned } from "../platform/index.ts";
 import type { ServerContext } from "./context.ts";
 import { contactIntervalMs } from "./limits.ts";
 
@@ -19,7 +19,7 @@ export class Contacts implements Disposable {
     this.#calls = new Recurring({
       clock: context.platform.clock,
       run: () => this.#seek(),
-      pauseMs: () => contactIntervalMs,
+      pauseMs: () => untilAligned(context.platform.clock.now(), contactIntervalMs),
       failed: (error) => context.logger.warn("Cannot look for the other servers", { error: messageOf(error) }),
     });
     this.#calls.next(0);

@@ -1,6 +1,6 @@
 import { messageOf } from "../../base/errors.ts";
 import type { Scope } from "../../base/scope.ts";
-import { Recurring } from "../../platform/index.ts";
+import { Recurring, untilAligned } from "../../platform/index.ts";
 import type { ServerContext } from "../context.ts";
 import { addressCheckMs } from "../limits.ts";
 
@@ -16,7 +16,7 @@ export class Addresses {
     const looks = new Recurring({
       clock: this.#context.platform.clock,
       run: () => this.#correct(),
-      pauseMs: () => addressCheckMs,
+      pauseMs: () => untilAligned(this.#context.platform.clock.now(), addressCheckMs),
       failed: (error) => this.#context.logger.warn("Cannot store the new address of a server", { error: messageOf(error) }),
     });
     term.use(looks).next(0);

@@ -3,7 +3,7 @@ import { inBackground } from "../../base/background.ts";
 import { messageOf } from "../../base/errors.ts";
 import type { Scope } from "../../base/scope.ts";
 import type { CatalogNode, Check, Registration, ServiceInstance } from "../../model/index.ts";
-import { parseAddress, pause, Recurring } from "../../platform/index.ts";
+import { parseAddress, pause, Recurring, untilAligned } from "../../platform/index.ts";
 import { done, propose, type ServerContext } from "../context.ts";
 import { memberCheckMs, reconciledAtOnce, reconcileIntervalMs, reconcileRest } from "../limits.ts";
 import type { Member } from "../ports.ts";
@@ -49,7 +49,7 @@ export class MemberReconciler {
       this.trigger(term);
     };
     const failed = (error: unknown): void => this.#context.logger.warn("Cannot read the members", { error: messageOf(error) });
-    term.use(new Recurring({ clock, run: look, pauseMs: () => memberCheckMs, failed })).next(0);
+    term.use(new Recurring({ clock, run: look, pauseMs: () => untilAligned(clock.now(), memberCheckMs), failed })).next(0);
     term.use(this.#context.members.onChange(() => this.trigger(term)));
     term.defer(() => {
       this.#lookAtAll();

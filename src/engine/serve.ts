@@ -104,7 +104,7 @@ async function answered(context: EngineApiContext, { request, response, facts, .
     query,
     version,
     body: jsonIn(await bytesOf(request)),
-    acceptsBytes: true,
+    ...(method === "GET" && { acceptsBytes: true }),
     node: context.port.state().nodeId,
     registryAuth: String(request.headers["x-registry-auth"] ?? ""),
   });

@@ -132,7 +132,7 @@ export class Sandboxes {
     }
   }
 
-  /** Removes what nobody needs, or makes one that is missing. `false`: there was nothing to do. */
+  /** Removes one that nobody needs, or makes one that is missing: a task that comes meanwhile waits for no more. `false`: there was nothing to do. */
   async #step(signal: AbortSignal): Promise<boolean> {
     const { watch, spareSandboxes } = this.#with;
     const containers = await watch.all(signal);
@@ -141,8 +141,8 @@ export class Sandboxes {
     const free = containers.filter((container) => isSandbox(container) && !needed.has(idOf(container)));
     const running = free.filter(({ State }) => State === "running").map(idOf);
     this.#spare = running.filter((id) => !joined.has(id) && !this.#used.has(id)).slice(0, spareSandboxes);
-    const surplus = new Set([...this.#used, ...free.map(idOf).filter((id) => !this.#spare.includes(id))]);
-    if (surplus.size > 0) await Promise.all([...surplus].map((id) => this.#remove(id)));
+    const [surplus] = [...this.#used, ...free.map(idOf).filter((id) => !this.#spare.includes(id))];
+    if (surplus !== undefined) await this.#remove(surplus);
     else if (this.#spare.length < spareSandboxes) this.#spare.push(await this.#make());
     else return false;
     return true;

@@ -9,6 +9,7 @@ const PUBLISHED = 10;
 const FIRST_PORT = 20_000;
 const IDLE_MS = 60_000;
 const LOOKS = 9;
+const PROBE_MS = 20;
 const PARALLELISM = 50;
 /** Requests for services at a time. */
 const CLIENTS = 8;
@@ -42,6 +43,7 @@ export async function benchScheduling({ figures, nodes }: Bench): Promise<void> 
   note("processor of the agents for a task", "ms", ((await run.command({ kind: "count" })).processorMs - agentsMs) / tasks);
   await noteLooks(run, note);
   note("memory of the largest server", "MB", run.memory() / 2 ** 20);
+  await noteWholeList(run, note);
   note("three servers while nothing happens", "% of a core", ((await run.measure(() => sleep(IDLE_MS))).processorMs / IDLE_MS) * 100);
   note("nodes wrongly taken for lost", "", nodes - (await run.readyNodes()));
 
@@ -79,6 +81,20 @@ async function noteLooks(run: SwarmRun, note: (name: string, unit: string, value
     for (let look = 0; look < LOOKS; look++) times.push((await run.measure(() => run.get(path))).seconds * 1000);
     note(name, "ms", median(times));
   }
+}
+
+/** How long the list of all tasks takes, and how long another request waits meanwhile. */
+async function noteWholeList(run: SwarmRun, note: (name: string, unit: string, value: number) => void): Promise<void> {
+  let listed = false;
+  const listing = run.measure(() => run.bytes("GET", "tasks")).finally(() => (listed = true));
+  const probe = async (): Promise<number> => {
+    let longest = 0;
+    for (; !listed; await sleep(PROBE_MS)) longest = Math.max(longest, (await run.measure(() => run.get("services/service0"))).seconds);
+    return longest;
+  };
+  const [{ seconds }, longest] = await Promise.all([listing, probe()]);
+  note("all tasks listed", "s", seconds);
+  note("longest wait of another request meanwhile", "ms", longest * 1000);
 }
 
 async function lose(run: SwarmRun, lost: number): Promise<void> {

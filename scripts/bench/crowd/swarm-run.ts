@@ -141,6 +141,12 @@ export class SwarmRun implements AsyncDisposable {
 
   /** Asks the leader. Rejects on any other status than success. */
   async ask(method: string, path: string, body?: unknown): Promise<unknown> {
+    const answer = await this.bytes(method, path, body);
+    return answer.length === 0 ? true : JSON.parse(answer.toString());
+  }
+
+  /** The same without parsing the answer. */
+  async bytes(method: string, path: string, body?: unknown): Promise<Buffer> {
     this.#leader ??= await this.#cluster.leader();
     // A connection that is kept may be closed by the server just when the next request is sent.
     const options = { timeoutMs: 60_000, headers: { connection: "close" }, ...(body === undefined ? {} : { body: JSON.stringify(body) }) };
@@ -149,7 +155,7 @@ export class SwarmRun implements AsyncDisposable {
       throw error;
     });
     if (answer.status >= 300) throw new Error(`${method} ${path}: ${answer.status} ${answer.body.toString()}`);
-    return answer.body.length === 0 ? true : JSON.parse(answer.body.toString());
+    return answer.body;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -63,6 +63,7 @@ describe("bin/kvorum", () => {
     const megabytes = Math.floor(Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY) / 2 ** 20);
     assert.equal(limitWith({}), process.platform === "linux" && megabytes > 3072 ? Math.floor(megabytes * 0.75) : 0);
     assert.equal(limitWith({ NODE_OPTIONS: "--max-old-space-size=500" }), 0);
+    assert.doesNotMatch(spawnSync(program, ["agent"], { env: { KVORUM_NODE, NODE_OPTIONS: "--max-semi-space-size=16" }, encoding: "utf8" }).stdout, /semi/);
   });
 
   it("says so when KVORUM_NODE names none", () => {

@@ -3,7 +3,7 @@ import type { EngineSettings } from "./runtime.ts";
 
 /** For a node that runs no containers, whatever engine its machine has. */
 const NO_ENGINE = "none";
-/** Each takes about 10 MB, and one of the 1,023 ports of a Linux bridge. */
+/** Each takes about 4 MB, and one of the 1,023 ports of a Linux bridge. */
 const MAX_SPARE_SANDBOXES = 250;
 
 /** Reads `engine`, `engine_api`, `enable_process_tasks`, `spare_sandboxes` and `publish_path`; notes addresses that are neither a socket nor a TCP address. */

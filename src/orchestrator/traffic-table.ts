@@ -50,16 +50,21 @@ export class TrafficTable {
     if (before?.index === view.index) return;
     this.#view = view;
     for (const { key } of differences(before?.services ?? new CowTree<ServiceRow>().freeze(), view.services)) this.#readService(view, key);
-    for (const { key, before: old, after } of differences(before?.tasks ?? new CowTree<TaskRow>().freeze(), view.tasks)) {
+    // The first time, services were read with their tasks. To go through all tasks as well would hold up a new leader for seconds.
+    if (before !== undefined) this.#moveTasks(before, view);
+    this.#close();
+  }
+
+  #moveTasks(before: SwarmView, view: SwarmView): void {
+    for (const { key, before: old, after } of differences(before.tasks, view.tasks)) {
       if (after === undefined || hasEnded(after)) this.#leaving.delete(key);
       const { serviceId = "" } = after ?? old ?? {};
       if (this.#entries.has(serviceId) && (isReached(old) || isReached(after))) this.#setTask(serviceId, key, placeOf(view, after));
     }
-    for (const { key, before: old, after } of differences(before?.nodes ?? new CowTree<NodeRow>().freeze(), view.nodes)) {
+    for (const { key, before: old, after } of differences(before.nodes, view.nodes)) {
       if (old?.status.state === after?.status.state && old?.status.address === after?.status.address) continue;
       for (const task of view.tasksOfNode(key)) this.#setTask(task.serviceId, task.id, placeOf(view, task));
     }
-    this.#close();
   }
 
   /** Takes out a task that is about to stop. Gives the version from which on it is in no table. */

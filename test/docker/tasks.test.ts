@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { type ConfigRow, type ContainerSpec, type LogLine, type NetworkRow, type SecretRow, type TaskRow, taskName } from "../../src/model/index.ts";
 import { TestNode } from "../runner/node.ts";
-import { Servers, task } from "../runner/servers.ts";
+import { NODE, Servers, task } from "../runner/servers.ts";
 import { cannotRun } from "../support/missing.ts";
 import { Network } from "../support/network.ts";
 import { removeFolder, scratchFolder } from "../support/processes.ts";
@@ -91,6 +91,18 @@ describe("tasks as containers of a real Docker engine", { timeout: 300_000 }, ()
     await until("only the one in use is left", async () => (await sandboxes(engine, "-a")).join() === sandbox, 60_000);
     await engine.docker("kill", taskName(plain));
     await until("it has gone with its task", async () => (await sandboxes(engine, "-a")).length === 0, 60_000);
+  });
+
+  real("take no container with them that is not a sandbox", async (_servers, engine, start) => {
+    await engine.docker("run", "-d", "--name", "database", "busybox:latest", ...IDLE);
+    const labels = ["-l", `com.docker.swarm.node.id=${NODE}`, "-l", "com.docker.swarm.task.id=stray"];
+    await engine.docker("create", "--name", "stray", "--network", "container:database", ...labels, "busybox:latest");
+    start(3);
+    await until("the stray one is gone", async () => (await engine.docker("ps", "-aq", "--filter", "name=stray")).trim() === "", 60_000);
+    // Used ones are removed before new ones are made.
+    await until("three are spare", async () => (await sandboxes(engine)).length === 3, 60_000);
+    assert.equal(await shown(engine, "database", "State.Running"), "true");
+    await engine.docker("rm", "-f", "database");
   });
 
   real("fail when their sandbox is removed, and the node makes new sandboxes until it leaves", async (servers, engine, start) => {

@@ -136,6 +136,9 @@ export class Sandboxes {
   async #step(signal: AbortSignal): Promise<boolean> {
     const { watch, spareSandboxes } = this.#with;
     const containers = await watch.all(signal);
+    // A container with a task's labels may have joined any other one. Only sandboxes are ours to remove.
+    const own = new Set(containers.filter(isSandbox).map(idOf));
+    for (const id of this.#used) if (!own.has(id)) this.#used.delete(id);
     const joined = new Set(containers.map(sandboxOf));
     const needed = new Set([...this.#given.values(), ...containers.filter(({ State }) => State !== "exited" && State !== "dead").map(sandboxOf)]);
     const free = containers.filter((container) => isSandbox(container) && !needed.has(idOf(container)));

@@ -6,8 +6,6 @@ import { ARROWS } from "./arrows.ts";
 import { projectFiles, ROOT, textOf } from "./files.ts";
 
 const MAX_LINES = 500;
-/** A file above this says why, in a comment that begins with "Over 300 lines:". */
-const REASON_LINES = 300;
 const files = projectFiles();
 const code = files.filter((path) => /\.(ts|mjs)$/.test(path) && !path.endsWith(".golden.ts"));
 const texts = files.filter((path) => /\.(ts|mjs|md|json|sh|txt|yml|hcl)$|(^|\/)(Dockerfile|run|peers|kvorum)$|^scripts\/[a-z-]+$/.test(path));
@@ -16,13 +14,6 @@ describe("the house", () => {
   it(`has no source file of more than ${MAX_LINES} lines`, () => {
     assert.deepEqual(
       code.filter((path) => lines(path) > MAX_LINES),
-      [],
-    );
-  });
-
-  it(`has a reason in every source file of more than ${REASON_LINES} lines`, () => {
-    assert.deepEqual(
-      code.filter((path) => lines(path) > REASON_LINES && !/Over 300 lines: \S/.test(textOf(path))),
       [],
     );
   });

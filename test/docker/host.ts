@@ -16,13 +16,27 @@ export interface HostOptions {
   readonly folder: string;
   /** False: it has an agent alone. */
   readonly hasEngine?: boolean;
+  /** Replaces the default dockerd and its flags for networking and live restore. */
+  readonly engineCommand?: readonly string[];
+  /** Replaces the default agent flags that speed up elections. */
+  readonly agentFlags?: readonly string[];
 }
 
 /** Managers vote soon, and find a new leader soon. */
 const QUICK = 'autopilot { server_stabilization_time = "100ms" } performance { raft_multiplier = 1 }';
 
-/** Prepares a host and stays as its first process, which takes in the children of those that end. */
-const INIT = 'hostname "$0" && mount --make-rprivate / && mount -t tmpfs tmpfs /run && while :; do sleep 1000 & wait; done';
+/**
+ * Sets up the host and then reaps orphans as its PID 1. The host is its own name server, so that
+ * no lookup (of a registry, for example) leaves the test network.
+ */
+const INIT = [
+  'hostname "$0"',
+  "mount --make-rprivate /",
+  'echo "nameserver $1" > "$2"',
+  'mount --bind "$2" /etc/resolv.conf',
+  "mount -t tmpfs tmpfs /run",
+  "while :; do sleep 1000 & wait; done",
+].join(" && ");
 
 /**
  * A machine of its own, made of namespaces for network, mounts, processes and host name, with an engine and an agent beside it. Each can be stopped and started
@@ -48,12 +62,25 @@ export class Host implements AsyncDisposable {
     rmSync(join(folder, "x"), { recursive: true, force: true });
     this.#init = new RunningProgram({
       command: "unshare",
-      args: ["--mount", "--pid", "--uts", "--fork", "--mount-proc", "--kill-child=KILL", "sh", "-c", INIT, this.name],
+      args: [
+        "--mount",
+        "--pid",
+        "--uts",
+        "--fork",
+        "--mount-proc",
+        "--kill-child=KILL",
+        "sh",
+        "-c",
+        INIT,
+        this.name,
+        this.address,
+        join(folder, "resolv.conf"),
+      ],
       logFile: join(folder, "init.log"),
       namespace,
     });
     const { pid } = this.#init;
-    await until("the host's first process sleeps", () => childOf(childOf(pid)) > 0, 10_000, 10);
+    await until("the host's first process sleeps", () => commandOf(childOf(childOf(pid))) === "sleep", 30_000, 10);
     if (this.#options.hasEngine !== false) await this.startEngine();
     await this.startAgent();
   }
@@ -63,13 +90,14 @@ export class Host implements AsyncDisposable {
     const { folder } = this.#options;
     const folders = ["--data-root", join(folder, "d"), "--exec-root", join(folder, "x"), "-p", join(folder, "x.pid")];
     const network = ["--userland-proxy=false", "--iptables=false", "--ip6tables=false"];
-    this.#engine = this.#run("engine", [engineProgram(), ...folders, ...network, "-H", this.#socket, "--live-restore", "--cgroup-parent", this.#cgroup]);
+    const command = this.#options.engineCommand ?? [engineProgram(), ...network, "--live-restore"];
+    this.#engine = this.#run("engine", [...command, ...folders, "-H", this.#socket, "--cgroup-parent", this.#cgroup]);
     await until(`the engine of ${this.name} answers`, async () => (await this.engine("version", "--format", "{{.Server.Version}}")) !== "");
   }
 
   async startAgent(): Promise<void> {
-    const { folder, name, address, hasEngine = true } = this.#options;
-    const own = [`-node=${name}`, `-data-dir=${join(folder, "k")}`, `-bind=${address}`, `-client=${address}`, "-dns-port=-1", `-hcl=${QUICK}`];
+    const { folder, name, address, hasEngine = true, agentFlags = [`-hcl=${QUICK}`] } = this.#options;
+    const own = [`-node=${name}`, `-data-dir=${join(folder, "k")}`, `-bind=${address}`, `-client=${address}`, "-dns-port=-1", ...agentFlags];
     this.#agent = this.#run("agent", [PROGRAM, "agent", ...own, `-engine=${hasEngine ? this.#socket : "none"}`, `-engine-api=unix://${folder}/a`]);
     await until(`the agent of ${this.name} answers`, async () => (await this.docker("version", "--format", "{{.Server.Version}}")) !== "");
   }
@@ -137,4 +165,8 @@ async function terminate(program: RunningProgram | undefined): Promise<void> {
 /** 0: it has none. */
 function childOf(pid: number): number {
   return pid === 0 ? 0 : Number(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ")[0]);
+}
+
+function commandOf(pid: number): string {
+  return readFileSync(`/proc/${pid}/comm`, "utf8").trim();
 }

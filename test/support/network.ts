@@ -25,7 +25,8 @@ export class Network implements Disposable {
   readonly outside: string;
   readonly #tag: string;
 
-  constructor(hosts: number) {
+  /** With `isolated`, the switch has no link to this machine, so hosts have no route out. */
+  constructor(hosts: number, { isolated = false } = {}) {
     this.#tag = `kv${Math.floor(Math.random() * 0xffffff)
       .toString(16)
       .padStart(6, "0")}`;
@@ -34,18 +35,20 @@ export class Network implements Disposable {
     this.outside = `${prefix}.254`;
     this.hosts = Array.from({ length: hosts }, (_, at) => ({ address: `${prefix}.${at + 1}`, namespace: `${this.#tag}-h${at + 1}` }));
     process.once("exit", this.#end);
-    this.#build();
+    this.#build(isolated);
   }
 
-  #build(): void {
+  #build(isolated: boolean): void {
     const hub = `${this.#tag}-sw`;
     run("ip", "netns", "add", hub);
     run("ip", "-n", hub, "link", "add", "br0", "type", "bridge");
     run("ip", "-n", hub, "link", "set", "br0", "up");
-    run("ip", "link", "add", `${this.#tag}o`, "type", "veth", "peer", "name", "out", "netns", hub);
-    run("ip", "-n", hub, "link", "set", "out", "master", "br0", "up");
-    run("ip", "addr", "add", `${this.outside}/24`, "dev", `${this.#tag}o`);
-    run("ip", "link", "set", `${this.#tag}o`, "up");
+    if (!isolated) {
+      run("ip", "link", "add", `${this.#tag}o`, "type", "veth", "peer", "name", "out", "netns", hub);
+      run("ip", "-n", hub, "link", "set", "out", "master", "br0", "up");
+      run("ip", "addr", "add", `${this.outside}/24`, "dev", `${this.#tag}o`);
+      run("ip", "link", "set", `${this.#tag}o`, "up");
+    }
     this.hosts.forEach(({ address, namespace }, at) => {
       run("ip", "netns", "add", namespace);
       run("ip", "-n", hub, "link", "add", `p${at + 1}`, "type", "veth", "peer", "name", "eth0", "netns", namespace);
@@ -59,6 +62,11 @@ export class Network implements Disposable {
   /** From now on nothing that `from` sends reaches `to`; the other way is open still. */
   cutOneWay(from: number, to: number): void {
     this.#rule("-A", from, to);
+  }
+
+  /** Takes a host's switch port down or up, like unplugging its cable. */
+  setLink(host: number, state: "up" | "down"): void {
+    run("ip", "-n", `${this.#tag}-sw`, "link", "set", `p${host + 1}`, state);
   }
 
   /** From now on the two hosts do not hear each other. */

@@ -1,0 +1,65 @@
+import { execFile } from "node:child_process";
+import { existsSync } from "node:fs";
+import { mkdir, mkdtemp, rename, rm } from "node:fs/promises";
+import { homedir } from "node:os";
+import { dirname, join } from "node:path";
+import type { TestContext } from "node:test";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { cannotRun } from "./missing.ts";
+
+/** The commits of earlier releases, oldest first. The position is the release's log version. */
+export const OLD_BUILDS = ["2c957f3", "d1cff22"] as const;
+export type OldBuild = (typeof OLD_BUILDS)[number];
+
+const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
+const CACHE_HOME = process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache");
+// The build contains V8 code caches and native modules, so each Node version has its own.
+const CACHE = join(CACHE_HOME, "kvorum", "old-builds", `node-${process.versions.node}`);
+
+const run = promisify(execFile);
+
+/**
+ * Returns the path of `bin/kvorum` of an earlier release, building it from git history on first
+ * use. If the clone lacks the commit, marks the test as unable to run and returns `undefined`.
+ */
+export async function oldProgram(t: TestContext, commit: OldBuild): Promise<string | undefined> {
+  const directory = await buildOldRelease(commit);
+  if (directory !== undefined) return join(directory, "bin", "kvorum");
+  cannotRun(t, `commit ${commit} in the git history, for upgrade tests (git fetch --unshallow)`);
+  return undefined;
+}
+
+/**
+ * Returns the directory of the built release, or `undefined` if the clone lacks the commit.
+ * Concurrent callers build in separate directories, and the first atomic rename wins.
+ */
+export async function buildOldRelease(commit: OldBuild): Promise<string | undefined> {
+  const target = join(CACHE, commit);
+  if (existsSync(target)) return target;
+  if (!(await hasCommit(commit))) return undefined;
+  await mkdir(CACHE, { recursive: true });
+  const staging = await mkdtemp(join(CACHE, `.${commit}-`));
+  try {
+    const archive = join(staging, "source.tar");
+    const cwd = join(staging, "build");
+    await mkdir(cwd);
+    await run("git", ["archive", "--output", archive, commit], { cwd: ROOT });
+    await run("tar", ["-xf", archive], { cwd });
+    await run("npm", ["ci", "--ignore-scripts", "--include=dev", "--prefer-offline"], { cwd });
+    await run(process.execPath, ["scripts/build.mjs"], { cwd });
+    await rename(cwd, target).catch((error: unknown) => {
+      if (!existsSync(target)) throw error;
+    });
+    return target;
+  } finally {
+    await rm(staging, { recursive: true, force: true });
+  }
+}
+
+function hasCommit(commit: OldBuild): Promise<boolean> {
+  return run("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: ROOT }).then(
+    () => true,
+    () => false,
+  );
+}

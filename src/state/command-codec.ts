@@ -3,6 +3,7 @@ import { KvorumError, messageOf } from "../base/errors.ts";
 import { decodeMsgpack, encodeMsgpack } from "../base/msgpack.ts";
 import type { Shape } from "../base/shape.ts";
 import { type Bodies, COMMANDS, type Command, type CommandType } from "./commands.ts";
+import { downgradeBody, upgradeRequiredError } from "./downgrade.ts";
 import { LOG_VERSION } from "./log-version.ts";
 import { restoreStepShape } from "./restore-step.ts";
 
@@ -11,11 +12,11 @@ interface Encoded {
   readonly body: Shape<unknown>;
   readonly pack?: (body: never) => unknown;
   readonly packedSince?: number;
-  readonly since?: number;
+  readonly since: number;
   readonly unchecked?: boolean;
 }
 
-const ENCODED: { readonly [K in CommandType]: Encoded } = { ...COMMANDS, restore: { number: 12, body: restoreStepShape } };
+const ENCODED: { readonly [K in CommandType]: Encoded } = { ...COMMANDS, restore: { number: 12, since: 0, body: restoreStepShape } };
 /** A command whose number has this bit may be left out by servers that do not know it. */
 const IGNORABLE = 0x80;
 /** Entries that this server has written and read back, until it applies them. */
@@ -25,14 +26,20 @@ export const COMMAND_NUMBERS: ReadonlyMap<number, CommandType> = new Map(
   (Object.entries(ENCODED) as [CommandType, Encoded][]).map(([type, { number }]) => [number, type]),
 );
 
+/** Returns the log version that introduced a command. */
+export function commandVersion(type: CommandType): number {
+  return ENCODED[type].since;
+}
+
 /**
  * A command as a log entry: its number, one byte, then its body as MessagePack, as servers read it that know the log up to `version`. Throws `internal` for one
  * that could not be read back, as it would stop every server, at every start, and `unavailable` for one that came later than that version.
  */
 export function encodeCommand<T extends CommandType>(command: { readonly type: T; readonly body: Bodies[T] }, version = LOG_VERSION): Uint8Array {
-  const { number, pack, packedSince = 0, since = 0, unchecked = false }: Encoded = ENCODED[command.type];
-  if (since > version) throw new KvorumError("unavailable", `Cannot write "${command.type}" yet: a server of this cluster is of an older version`);
-  const body = encodeMsgpack(pack !== undefined && packedSince <= version ? pack(command.body as never) : command.body);
+  const { number, pack, packedSince = 0, since, unchecked = false }: Encoded = ENCODED[command.type];
+  if (since > version) throw upgradeRequiredError(`"${command.type}"`);
+  const fields = version < LOG_VERSION ? downgradeBody(command.type, command.body, version) : command.body;
+  const body = encodeMsgpack(pack !== undefined && packedSince <= version ? pack(fields as never) : fields);
   const entry = Buffer.allocUnsafe(body.length + 1);
   entry[0] = number;
   entry.set(body, 1);

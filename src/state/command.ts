@@ -13,8 +13,8 @@ export interface CommandDefinition<Body, Result> {
   readonly body: Shape<Body>;
   /** Synchronous, and a matter of tables and body alone, so that every server comes to the same. A `Refusal` undoes all. */
   readonly apply: (tx: WriteTx, body: Body) => Result;
-  /** The version of the log that has it first (`log-version.ts`); 0 when not given. */
-  readonly since?: number;
+  /** The log version that introduced the command (`log-version.ts`). */
+  readonly since: number;
   /** It changes nothing before it can no longer be refused: no save point is taken for it. */
   readonly neverHalfDone?: true;
   /** The body as the log has it, where that is shorter. */

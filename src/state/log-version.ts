@@ -1,7 +1,11 @@
 /**
- * What this build can read in the log. It grows with each command that is added and each body that takes another form. A leader writes only what all servers of its
- * cluster can read, so that they can be upgraded one by one: whoever adds such a command or form names the version that has it first.
+ * The newest log version that this build can read. A leader writes only data that every server of
+ * its cluster can read, so that servers can be upgraded one at a time.
  *
- * 0: all up to `acl.write`; servers of that time do not tell their version. 1: `swarm.report`, and `swarm.write` with what tasks have in common.
+ * - 0: commands 1 to 16. These servers do not report a version.
+ * - 1: the orchestrator and ACLs (commands 17 to 19).
+ * - 2: the cluster version, and the fields listed in `field-versions.ts`.
+ *
+ * A command declares its version with `since`; a field declares it in `field-versions.ts`.
  */
-export const LOG_VERSION = 1;
+export const LOG_VERSION = 2;

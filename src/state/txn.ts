@@ -20,10 +20,11 @@ import type { WriteTx } from "./tx.ts";
 import { checkTarget, nodeTarget, serviceTarget, type Target } from "./txn-catalog.ts";
 
 export const TXN_COMMANDS = {
-  txn: command({ number: 7, body: record<{ readonly ops: readonly TxnOp[] }>({ ops: list(opShape) }), apply: (tx, { ops }) => runTxn(tx, ops) }),
+  txn: command({ number: 7, since: 0, body: record<{ readonly ops: readonly TxnOp[] }>({ ops: list(opShape) }), apply: (tx, { ops }) => runTxn(tx, ops) }),
   /** One that deletes services or checks: they are to stay away, as by `catalog.remove`. */
   "txn.remove": command({
     number: 16,
+    since: 0,
     body: record<{ readonly ops: readonly TxnOp[]; readonly at: number }>({ ops: list(opShape), at: whole }),
     apply: (tx, { ops, at }) => runTxn(tx, ops, at),
   }),

@@ -64,7 +64,7 @@ describe("commands in the log", () => {
     assert.deepEqual(bodyOf(encodeCommand(write, 0)), write.body);
     assert.deepEqual(Object.keys(bodyOf(encodeCommand(write, 1)) as object), ["changes", "whole", "at", "shared"]);
     for (const version of [0, 1]) assert.deepEqual(decodeCommand(encodeCommand(write, version)), write);
-    assert.throws(() => encodeCommand({ type: "swarm.report", body: { reports: [], at: 1 } }, 0), { code: "unavailable", message: /of an older version$/ });
+    assert.throws(() => encodeCommand({ type: "swarm.report", body: { reports: [], at: 1 } }, 0), { code: "unavailable", message: /runs an older version/ });
   });
 
   it("are refused when they could not be read back: in the log they would stop every server for ever", () => {

@@ -12,6 +12,7 @@ export const AUTOPILOT_COMMANDS = {
   /** `cas` `undefined`: always. */
   "autopilot.set": command({
     number: 8,
+    since: 0,
     body: record<{ readonly config: Omit<AutopilotConfig, "createIndex" | "modifyIndex">; readonly cas: number | undefined }>({
       config: autopilotGiven,
       cas: optional(whole),

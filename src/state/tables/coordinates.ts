@@ -10,6 +10,7 @@ import { fold, under } from "./keys.ts";
 export const COORDINATE_COMMANDS = {
   "coordinates.update": command({
     number: 11,
+    since: 0,
     body: record<{ readonly updates: readonly NodeCoordinate[] }>({ updates: list(coordinateShape) }),
     apply: quiet((tx, { updates }) => applyCoordinates(tx, updates)),
   }),

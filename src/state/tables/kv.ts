@@ -14,6 +14,7 @@ import type { Tables } from "./tables.ts";
 export const KV_COMMANDS = {
   "kv.write": command({
     number: 1,
+    since: 0,
     neverHalfDone: true,
     body: unpackKvWrite,
     pack: packKvWrite,
@@ -23,6 +24,7 @@ export const KV_COMMANDS = {
   /** Forgets tombstones up to this index, so that they do not grow for ever. */
   "kv.reap": command({
     number: 2,
+    since: 0,
     neverHalfDone: true,
     body: record<{ readonly upTo: number }>({ upTo: whole }),
     apply: quiet((tx, { upTo }) => applyKvReap(tx, upTo)),

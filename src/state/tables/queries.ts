@@ -16,11 +16,12 @@ export const QUERY_COMMANDS = {
   /** Makes or replaces the query of that id. */
   "query.set": command({
     number: 9,
+    since: 0,
     neverHalfDone: true,
     body: record<{ readonly query: Omit<PreparedQuery, "createIndex" | "modifyIndex"> }>({ query: queryGiven }),
     apply: quiet((tx, { query }) => applyQuerySet(tx, query)),
   }),
-  "query.delete": command({ number: 10, body: record<{ readonly id: string }>({ id: text }), apply: quiet((tx, { id }) => deleteQuery(tx, id)) }),
+  "query.delete": command({ number: 10, since: 0, body: record<{ readonly id: string }>({ id: text }), apply: quiet((tx, { id }) => deleteQuery(tx, id)) }),
 };
 
 /** Makes or replaces a query. Throws `Refusal` when its name is another's (name or id), or its session is not there. Consul api-docs, query. */

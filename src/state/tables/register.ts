@@ -18,19 +18,20 @@ interface Named {
 const named = { node: text, serviceId: text, checkId: text };
 
 export const CATALOG_COMMANDS = {
-  "catalog.register": command({ number: 5, body: registrationShape, apply: quiet(applyRegister) }),
+  "catalog.register": command({ number: 5, since: 0, body: registrationShape, apply: quiet(applyRegister) }),
   /** With `serviceId` or `checkId` only that; with neither the node and all on it. */
-  "catalog.deregister": command({ number: 6, body: record<Named>(named), apply: quiet(applyDeregister) }),
+  "catalog.deregister": command({ number: 6, since: 0, body: record<Named>(named), apply: quiet(applyDeregister) }),
   /** A service, or where `serviceId` is empty a check, that is to stay away (`removals.ts`); `at`: milliseconds since 1970. */
-  "catalog.remove": command({ number: 13, body: record<Named & { readonly at: number }>({ ...named, at: whole }), apply: quiet(applyRemove) }),
+  "catalog.remove": command({ number: 13, since: 0, body: record<Named & { readonly at: number }>({ ...named, at: whole }), apply: quiet(applyRemove) }),
   /** `catalog.register` by the node's own agent, which brings back nothing that was removed. Gives what was not written. */
   "catalog.sync": command({
     number: 14,
+    since: 0,
     body: record<Synced>({ registration: registrationShape, heeds: heedsShape }),
     apply: (tx, body): Outcome<Removed> => ({ kind: "done", value: applySync(tx, body) }),
   }),
   /** Forgets removals that are older, in milliseconds since 1970. */
-  "catalog.reap": command({ number: 15, body: record<{ readonly before: number }>({ before: whole }), apply: quiet(applyReapRemovals) }),
+  "catalog.reap": command({ number: 15, since: 0, body: record<{ readonly before: number }>({ before: whole }), apply: quiet(applyReapRemovals) }),
 };
 
 interface Synced {

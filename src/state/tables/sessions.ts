@@ -20,12 +20,14 @@ export const SESSION_COMMANDS = {
   /** Gives the session's id. */
   "session.create": command({
     number: 3,
+    since: 0,
     neverHalfDone: true,
     body: record<{ readonly session: Omit<Session, "createIndex" | "modifyIndex"> }>({ session: sessionGiven }),
     apply: (tx, { session }): Outcome<string> => ({ kind: "done", value: applySessionCreate(tx, session) }),
   }),
   "session.destroy": command({
     number: 4,
+    since: 0,
     neverHalfDone: true,
     body: record<{ readonly id: string }>({ id: text }),
     apply: quiet((tx, { id }) => applySessionDestroy(tx, id)),

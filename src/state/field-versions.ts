@@ -1,0 +1,37 @@
+/**
+ * How the leader handles a field while the cluster has a server older than the field.
+ *
+ * - `keep`: writes it. Only for advisory fields of orchestrator and ACL rows, which older servers
+ *   store without interpreting them. An older leader ignores the field and may drop it.
+ * - `omit`: writes the command without it. A controller must not retry until it appears.
+ * - `reject`: fails the write with code `unavailable`. For fields that must never be ignored.
+ */
+export type MixedClusterPolicy = "keep" | "omit" | "reject";
+
+export type FieldVersion = readonly [since: number, policy: MixedClusterPolicy];
+
+/**
+ * Every stored field that is newer than its command or table, by path. A path is the name of a
+ * table or command, a slash, and property names separated by dots. Arrays add no segment, and `*`
+ * stands for the keys of a dictionary. A suffix `=value` declares a new value of an enumeration.
+ * An entry covers everything nested in its field.
+ *
+ * `test/house/stored-fields.test.ts` fails for a stored field that has no version.
+ */
+export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
+  // Catalog
+  "catalog.sync/heeds.registered": [1, "omit"],
+  "catalog.removals/restored": [1, "keep"],
+
+  // Cluster
+
+  // Nodes
+
+  // Services
+
+  // Tasks
+
+  // Networks, secrets and configs
+
+  // ACLs
+};

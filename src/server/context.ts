@@ -3,7 +3,7 @@ import type { Journal } from "../journal/index.ts";
 import type { Logger, Platform } from "../platform/index.ts";
 import type { RaftNode } from "../raft/index.ts";
 import type { Rpc } from "../rpc/index.ts";
-import { type Bodies, type CommandType, encodeCommand, type Results, type StateStore } from "../state/index.ts";
+import { type Bodies, type CommandType, dependsOnVersion, encodeCommand, type Results, type StateStore } from "../state/index.ts";
 import type { Access } from "./access/access.ts";
 import type { BootstrapPromises } from "./bootstrap-promises.ts";
 import type { Leadership } from "./leadership.ts";
@@ -40,6 +40,8 @@ export interface ServerContext {
 
 /** Makes the command part of the log; resolves with what the state made of it. Rejects as `RaftNode.propose` and `encodeCommand` do. */
 export async function propose<T extends CommandType>(context: ServerContext, type: T, body: Bodies[T]): Promise<Results[T]> {
+  const { negotiation } = context.logVersions;
+  if (negotiation !== undefined && dependsOnVersion(type)) await negotiation;
   // The machine of this raft group is the state, whose result for a command is in `Results`.
   return (await context.raft.propose(encodeCommand({ type, body }, context.logVersions.common))) as Results[T];
 }

@@ -100,3 +100,7 @@ export const maxJournalWaitMs = 20_000;
 export const journalPauseMs = 250;
 /** How long somebody waits for an entry to follow. */
 export const maxTraceWaitMs = 10_000;
+/** How often the leader queries the servers' versions until all of them are upgraded. */
+export const VERSION_POLL_MS = 500;
+/** How long a new leader holds version-dependent writes while a server has not responded. */
+export const VERSION_NEGOTIATION_MS = 3_000;

@@ -1,49 +1,70 @@
-import type { NodeId } from "../base/ids.ts";
+import { KvorumError } from "../base/errors.ts";
+import type { ServerStats } from "../model/index.ts";
 import type { RaftNode } from "../raft/index.ts";
-import { LOG_VERSION } from "../state/index.ts";
+import { FIRST_RECORDED_VERSION, LOG_VERSION, type StateStore } from "../state/index.ts";
 
 /**
- * Up to which version every server of the cluster reads the log. The leader hears it from each when it asks how they are; one that has not answered this leader yet
- * counts as an old one.
+ * Tracks the log version that the leader may write. The version is part of the replicated state
+ * and never falls, so a server that is down does not hold back features that are already in use.
  */
 export class LogVersions implements Disposable {
-  readonly #raft: RaftPart;
-  readonly #told = new Map<NodeId, number>();
-  readonly #subscriptions: readonly Disposable[];
-  #common = 0;
+  readonly #state: Pick<StateStore, "clusterVersion">;
+  readonly #subscription: Disposable;
+  /** The oldest version among the servers, when all of them last responded to this leader. */
+  #reported = 0;
+  #negotiation: Promise<void> | undefined;
+  #endNegotiation: () => void = () => undefined;
 
-  constructor(raft: RaftPart) {
-    this.#raft = raft;
-    this.#subscriptions = [
-      // While another one led, a server may have been replaced by an older one.
-      raft.onLeadership(() => {
-        this.#told.clear();
-        this.#renew();
-      }),
-      raft.onConfiguration(() => this.#renew()),
-    ];
-    this.#renew();
+  constructor(raft: Pick<RaftNode, "status" | "onLeadership">, state: Pick<StateStore, "clusterVersion">) {
+    this.#state = state;
+    const reset = (): void => {
+      // A server may have been downgraded under another leader.
+      this.#reported = 0;
+      this.endNegotiation();
+      if (raft.status().role !== "leader" || state.clusterVersion >= LOG_VERSION) return;
+      this.#negotiation = new Promise((resolve) => {
+        this.#endNegotiation = resolve;
+      });
+    };
+    this.#subscription = raft.onLeadership(reset);
+    reset();
   }
 
-  /** What the leader may write now. */
+  /** The newest version that the leader may write now. */
   get common(): number {
-    return this.#common;
+    // A recorded version counts only once its entry is applied: that entry makes each server raise
+    // its data format, so it must precede all newer data in the log.
+    return Math.max(this.#state.clusterVersion, Math.min(this.#reported, FIRST_RECORDED_VERSION - 1));
   }
 
-  /** `version`: as the server has told it; `undefined`: it is too old to tell. */
-  note(id: NodeId, version: number | undefined): void {
-    this.#told.set(id, version ?? 0);
-    this.#renew();
+  /** Pending while a new leader first queries the servers, as `common` may be about to rise. */
+  get negotiation(): Promise<void> | undefined {
+    return this.#negotiation;
+  }
+
+  /** Records that every server of the current configuration reads `version`. */
+  setReported(version: number): void {
+    this.#reported = version;
+  }
+
+  endNegotiation(): void {
+    this.#negotiation = undefined;
+    this.#endNegotiation();
+  }
+
+  /** Throws `conflict` if the server could not read this cluster's log. */
+  checkCanJoin({ logVersion = 0, address }: Pick<ServerStats, "logVersion" | "address">): void {
+    const required = Math.max(this.#state.clusterVersion, this.#reported);
+    if (logVersion >= required) return;
+    throw new KvorumError(
+      "conflict",
+      `Cannot add server at "${address}": it runs an older version of Kvorum that cannot read this cluster's data ` +
+        `(log version ${logVersion}, required ${required}). Upgrade it first`,
+    );
   }
 
   [Symbol.dispose](): void {
-    for (const subscription of this.#subscriptions) subscription[Symbol.dispose]();
-  }
-
-  #renew(): void {
-    const { id: own, configuration } = this.#raft.status();
-    this.#common = configuration.servers.reduce((least, { id }) => (id === own ? least : Math.min(least, this.#told.get(id) ?? 0)), LOG_VERSION);
+    this.#subscription[Symbol.dispose]();
+    this.endNegotiation();
   }
 }
-
-type RaftPart = Pick<RaftNode, "status" | "onLeadership" | "onConfiguration">;

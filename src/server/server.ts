@@ -133,7 +133,7 @@ function contextOf({ settings, platform, raft, rpc, hub, members, pools, logins 
     access: new Access({ state: hub.state, settings: settings.access ?? NO_ACCESS_CONTROL, wall: () => clock.wall() }),
     logins: logins ?? NO_LOGINS,
     journal: newJournal({ settings, platform }),
-    logVersions: new LogVersions(raft),
+    logVersions: new LogVersions(raft, hub.state),
   };
 }
 

@@ -2,8 +2,9 @@ import { BugError } from "../base/assert.ts";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import { decodeMsgpack, encodeMsgpack } from "../base/msgpack.ts";
 import type { Shape } from "../base/shape.ts";
+import { versionRaiseShape } from "./cluster-version.ts";
 import { type Bodies, COMMANDS, type Command, type CommandType } from "./commands.ts";
-import { downgradeBody, upgradeRequiredError } from "./downgrade.ts";
+import { downgradeBody, hasVersionedFields, upgradeRequiredError } from "./downgrade.ts";
 import { LOG_VERSION } from "./log-version.ts";
 import { restoreStepShape } from "./restore-step.ts";
 
@@ -16,9 +17,15 @@ interface Encoded {
   readonly unchecked?: boolean;
 }
 
-const ENCODED: { readonly [K in CommandType]: Encoded } = { ...COMMANDS, restore: { number: 12, since: 0, body: restoreStepShape } };
+const ENCODED: { readonly [K in CommandType]: Encoded } = {
+  ...COMMANDS,
+  restore: { number: 12, since: 0, body: restoreStepShape },
+  "version.raise": { number: 20, since: 2, body: versionRaiseShape },
+};
 /** A command whose number has this bit may be left out by servers that do not know it. */
 const IGNORABLE = 0x80;
+/** Names of features in error messages. */
+const FEATURES: Partial<Record<CommandType, string>> = { "acl.write": "ACLs", "swarm.write": "the orchestrator", "swarm.report": "the orchestrator" };
 /** Entries that this server has written and read back, until it applies them. */
 const READ_BACK = new WeakMap<Uint8Array, Command | undefined>();
 /** Number → command. */
@@ -31,13 +38,25 @@ export function commandVersion(type: CommandType): number {
   return ENCODED[type].since;
 }
 
+/** Reports whether the cluster version decides if, or in what form, a command is written. */
+export function dependsOnVersion(type: CommandType): boolean {
+  return commandVersion(type) > 0 || hasVersionedFields(type);
+}
+
+/** Returns the log version that a log entry requires, or 0 if its command is unknown. */
+export function entryVersion(data: Uint8Array): number {
+  const type = COMMAND_NUMBERS.get(data[0] ?? 0);
+  if (type !== "version.raise") return type === undefined ? 0 : commandVersion(type);
+  return versionRaiseShape(decodeMsgpack(data.subarray(1)), type).version;
+}
+
 /**
  * A command as a log entry: its number, one byte, then its body as MessagePack, as servers read it that know the log up to `version`. Throws `internal` for one
  * that could not be read back, as it would stop every server, at every start, and `unavailable` for one that came later than that version.
  */
 export function encodeCommand<T extends CommandType>(command: { readonly type: T; readonly body: Bodies[T] }, version = LOG_VERSION): Uint8Array {
   const { number, pack, packedSince = 0, since, unchecked = false }: Encoded = ENCODED[command.type];
-  if (since > version) throw upgradeRequiredError(`"${command.type}"`);
+  if (since > version) throw upgradeRequiredError(FEATURES[command.type] ?? `"${command.type}"`);
   const fields = version < LOG_VERSION ? downgradeBody(command.type, command.body, version) : command.body;
   const body = encodeMsgpack(pack !== undefined && packedSince <= version ? pack(fields as never) : fields);
   const entry = Buffer.allocUnsafe(body.length + 1);

@@ -1,3 +1,4 @@
+import type { VersionRaise } from "./cluster-version.ts";
 import { OBJECT_COMMANDS } from "./objects/commands.ts";
 import type { Outcome } from "./outcome.ts";
 import type { RestoreStep } from "./restore-step.ts";
@@ -9,7 +10,7 @@ import { CATALOG_COMMANDS } from "./tables/register.ts";
 import { SESSION_COMMANDS } from "./tables/sessions.ts";
 import { TXN_COMMANDS } from "./txn.ts";
 
-/** All commands but `restore`, which replaces the tables as a whole and is the store's. */
+/** The commands that change tables. The store itself applies `restore` and `version.raise`. */
 export const COMMANDS = {
   ...KV_COMMANDS,
   ...SESSION_COMMANDS,
@@ -23,10 +24,16 @@ export const COMMANDS = {
 
 type Commands = typeof COMMANDS;
 export type TableCommandType = keyof Commands;
-export type CommandType = TableCommandType | "restore";
+export type CommandType = TableCommandType | "restore" | "version.raise";
 
 /** What each command brings. */
-export type Bodies = { readonly [K in TableCommandType]: Parameters<Commands[K]["apply"]>[1] } & { readonly restore: RestoreStep };
+export type Bodies = { readonly [K in TableCommandType]: Parameters<Commands[K]["apply"]>[1] } & {
+  readonly restore: RestoreStep;
+  readonly "version.raise": VersionRaise;
+};
 /** What each command gives to its proposer. */
-export type Results = { readonly [K in TableCommandType]: ReturnType<Commands[K]["apply"]> } & { readonly restore: Outcome<undefined> };
+export type Results = { readonly [K in TableCommandType]: ReturnType<Commands[K]["apply"]> } & {
+  readonly restore: Outcome<undefined>;
+  readonly "version.raise": Outcome<undefined>;
+};
 export type Command<T extends CommandType = CommandType> = { readonly [K in T]: { readonly type: K; readonly body: Bodies[K] } }[T];

@@ -12,6 +12,13 @@ export function upgradeRequiredError(feature: string): KvorumError {
   );
 }
 
+const VERSIONED_ROOTS: ReadonlySet<string> = new Set(Object.keys(FIELD_VERSIONS).map((path) => path.slice(0, path.indexOf("/"))));
+
+/** Reports whether a command's own body has fields that are newer than the command. */
+export function hasVersionedFields(type: string): boolean {
+  return VERSIONED_ROOTS.has(type);
+}
+
 /**
  * Returns a command's body for servers of log version `version`, applying the policy of each newer
  * field. Does not modify `body`. Throws `unavailable` if a field with policy `reject` is set.

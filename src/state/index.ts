@@ -1,10 +1,12 @@
-export { encodeCommand } from "./command-codec.ts";
+export { FIRST_RECORDED_VERSION } from "./cluster-version.ts";
+export { dependsOnVersion, encodeCommand, entryVersion } from "./command-codec.ts";
 export type { Bodies, Command, CommandType, Results } from "./commands.ts";
+export { upgradeRequiredError } from "./downgrade.ts";
 export type { StateEvent } from "./events.ts";
 export type { Indexed } from "./indexed.ts";
 export { LOG_VERSION } from "./log-version.ts";
 export type { Outcome } from "./outcome.ts";
-export { inspectSnapshot, type SnapshotSummary, type StateSnapshot } from "./snapshot.ts";
+export { inspectSnapshot, type SnapshotSummary, type StateSnapshot, snapshotVersion } from "./snapshot.ts";
 export { StateStore, type StateStoreOptions } from "./store.ts";
 export type { ServiceQuery } from "./tables/catalog-reader.ts";
 export type { VisibleRange } from "./tables/kv-reader.ts";

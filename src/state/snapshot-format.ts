@@ -1,10 +1,14 @@
 import { KvorumError } from "../base/errors.ts";
 import { maxSnapshotRecordBytes } from "./limits.ts";
+import { LOG_VERSION } from "./log-version.ts";
 import { HEAD_BYTES } from "./snapshot-writer.ts";
 import { Tables } from "./tables/tables.ts";
 
-/** The layout of a snapshot of the state. A reader refuses newer ones. */
-export const SNAPSHOT_FORMAT = 1;
+/**
+ * The newest snapshot format. A reader refuses newer ones. Format 1 holds log versions 0 and 1;
+ * from then on, the format is the cluster version at the time of the snapshot.
+ */
+export const SNAPSHOT_FORMAT = LOG_VERSION;
 
 /**
  * What the records are, each with its number, for ever: append only. Those of tables have theirs in the tables' definitions (`tables`), and stand in the

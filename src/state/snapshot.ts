@@ -1,6 +1,7 @@
 import { KvorumError } from "../base/errors.ts";
 import { decodeMsgpack } from "../base/msgpack.ts";
 import { bytes, record, text, whole } from "../base/shape.ts";
+import { FIRST_RECORDED_VERSION } from "./cluster-version.ts";
 import { snapshotChunkBytes } from "./limits.ts";
 import { END, HEADER, RecordReader, SNAPSHOT_FORMAT, type SnapshotRecord, STAGED } from "./snapshot-format.ts";
 import { ChunkWriter, HEAD_BYTES } from "./snapshot-writer.ts";
@@ -32,13 +33,16 @@ const stagedShape = record<Staged>({ id: text, bytes });
 const endShape = record<{ readonly records: number }>({ records: whole });
 
 /** Takes the roots, at once. */
-export function takeSnapshot(tables: Tables, at: { readonly index: number; readonly ahead: number; readonly staged: readonly Staged[] }): StateSnapshot {
-  const { index, ahead, staged } = at;
+export function takeSnapshot(
+  tables: Tables,
+  at: { readonly index: number; readonly ahead: number; readonly staged: readonly Staged[]; readonly clusterVersion: number },
+): StateSnapshot {
+  const { index, ahead, staged, clusterVersion } = at;
   let sections: readonly ((to: ChunkWriter) => Iterable<unknown>)[] | undefined = [...tables.stored.map(([, table]) => table.freeze()), writeStaged(staged)];
   return {
     *chunks() {
       const writer = new ChunkWriter();
-      writer.add(HEADER, { format: SNAPSHOT_FORMAT, index, ahead } satisfies Header);
+      writer.add(HEADER, { format: Math.max(1, clusterVersion), index, ahead } satisfies Header);
       for (const write of sections ?? []) {
         for (const _ of write(writer)) {
           if (sections === undefined) return;
@@ -100,7 +104,28 @@ export class SnapshotLoader {
   }
 }
 
+/** Returns the cluster version that a snapshot format records, or 0 if it records none. */
+export function recordedVersion(format: number): number {
+  return format >= FIRST_RECORDED_VERSION ? format : 0;
+}
+
+/**
+ * Returns the cluster version recorded in a snapshot, given its first chunk. Returns 0 for a chunk
+ * without a valid header, which loading the snapshot will report.
+ */
+export function snapshotVersion(firstChunk: Uint8Array): number {
+  try {
+    const [first] = new RecordReader().push(firstChunk);
+    return first?.number === HEADER ? recordedVersion(headerOf(first.body).format) : 0;
+  } catch (error) {
+    if (error instanceof KvorumError && error.code === "corrupt") return 0;
+    throw error;
+  }
+}
+
 export interface SnapshotSummary {
+  /** The log version that a server needs in order to load the snapshot. */
+  readonly logVersion: number;
   /** Index of the last command in it. */
   readonly index: number;
   readonly format: number;
@@ -125,7 +150,8 @@ export async function inspectSnapshot(chunks: AsyncIterable<Uint8Array> | Iterab
     }
   }
   if (header === undefined || !kinds.has("end") || reader.pendingBytes > 0) throw corrupt("it is cut short");
-  return { ...header, kinds: [...kinds].map(([kind, sum]) => ({ kind, ...sum })), sizeBytes };
+  const logVersion = Math.max(recordedVersion(header.format), kinds.has("objects") ? 1 : 0);
+  return { ...header, logVersion, kinds: [...kinds].map(([kind, sum]) => ({ kind, ...sum })), sizeBytes };
 }
 
 function headerOf(body: Uint8Array): Header {

@@ -1,5 +1,6 @@
 import { assert, unreachable } from "../base/assert.ts";
 import type { AutopilotConfig, TxnAnswer, TxnOp } from "../model/index.ts";
+import { versionOfTables } from "./cluster-version.ts";
 import type { CommandDefinition } from "./command.ts";
 import { decodeCommand } from "./command-codec.ts";
 import { type Bodies, COMMANDS, type Command, type CommandType, type Results, type TableCommandType } from "./commands.ts";
@@ -7,10 +8,11 @@ import type { StateEvent } from "./events.ts";
 import { hashChunks } from "./hash.ts";
 import { type Indexed, indexed } from "./indexed.ts";
 import { restoreRowsPerTurn } from "./limits.ts";
+import { LOG_VERSION } from "./log-version.ts";
 import { DONE, Refusal, type Refused, refused } from "./outcome.ts";
 import type { Reading } from "./reading.ts";
 import type { RestoreStep } from "./restore-step.ts";
-import { SnapshotLoader, type StateSnapshot, takeSnapshot } from "./snapshot.ts";
+import { recordedVersion, SnapshotLoader, type StateSnapshot, takeSnapshot } from "./snapshot.ts";
 import { RecordReader } from "./snapshot-format.ts";
 import { Staging } from "./staging.ts";
 import { AclReader } from "./tables/acl-reader.ts";
@@ -57,6 +59,8 @@ export class StateStore implements Reading {
   #ahead = 0;
   #staging: Staging | undefined;
   #generation = 0;
+  /** Set by `version.raise`. It describes the servers, so restoring a backup leaves it alone. */
+  #recordedVersion = 0;
 
   constructor(options: StateStoreOptions) {
     this.#options = options;
@@ -70,6 +74,11 @@ export class StateStore implements Reading {
   /** Grows when the state is replaced by another one: what was read before says nothing about what is there now. */
   get generation(): number {
     return this.#generation;
+  }
+
+  /** The log version that every server of the cluster is known to read. */
+  get clusterVersion(): number {
+    return this.#recordedVersion > 0 ? this.#recordedVersion : versionOfTables(this.#tables);
   }
 
   /** The id of a restore that has begun and not ended. */
@@ -99,7 +108,7 @@ export class StateStore implements Reading {
   /** A transaction of reads only. Its index is that of the state. */
   readTxn(ops: readonly TxnOp[]): Indexed<TxnAnswer> {
     assert(ops.every(isRead), "a read-only transaction does not write");
-    return indexed(this.#lastIndex, runTxn(new WriteTx(this.#tables, this.#lastIndex), ops));
+    return indexed(this.#lastIndex, runTxn(new WriteTx(this.#tables, this.#lastIndex, this.#recordedVersion), ops));
   }
 
   /**
@@ -112,6 +121,7 @@ export class StateStore implements Reading {
     this.#lastIndex = index;
     const command = decodeCommand(data);
     if (command === undefined) return undefined;
+    if (command.type === "version.raise") return this.#raiseVersion(command.body.version);
     if (command.type !== "kv.write" && command.type !== "kv.reap") this.#catalogIndex = index;
     return command.type === "restore" ? this.#restoreStep(command.body) : this.#run(index, command);
   }
@@ -126,7 +136,7 @@ export class StateStore implements Reading {
     const staging = this.#staging;
     // The first, empty one stands for the beginning alone.
     const staged = staging === undefined ? [] : [new Uint8Array(0), ...staging.chunks].map((bytes) => ({ id: staging.id, bytes }));
-    return takeSnapshot(this.#tables, { index: this.#lastIndex, ahead: this.#ahead, staged });
+    return takeSnapshot(this.#tables, { index: this.#lastIndex, ahead: this.#ahead, staged, clusterVersion: this.#recordedVersion });
   }
 
   /**
@@ -144,7 +154,9 @@ export class StateStore implements Reading {
         if (++rows % restoreRowsPerTurn === 0) await this.#options.pause();
       }
     }
-    this.#ahead = loader.finish(reader.pendingBytes).ahead;
+    const { ahead, format } = loader.finish(reader.pendingBytes);
+    this.#ahead = ahead;
+    this.#recordedVersion = recordedVersion(format);
     this.#lastIndex = meta.index + this.#ahead;
     this.#staging = await this.#stagedAgain(loader);
     this.#replace(tables);
@@ -153,7 +165,7 @@ export class StateStore implements Reading {
 
   /** A text that is equal on two stores exactly if their states are (but for chance). Walks all of it: for tests. */
   stateHash(): string {
-    return hashChunks(takeSnapshot(this.#tables, { index: 0, ahead: 0, staged: [] }).chunks());
+    return hashChunks(takeSnapshot(this.#tables, { index: 0, ahead: 0, staged: [], clusterVersion: 0 }).chunks());
   }
 
   async #stagedAgain(loader: SnapshotLoader): Promise<Staging | undefined> {
@@ -164,6 +176,12 @@ export class StateStore implements Reading {
       await this.#options.pause();
     }
     return staging;
+  }
+
+  #raiseVersion(version: number): Results["version.raise"] {
+    assert(version <= LOG_VERSION, `the cluster uses log version ${version}; upgrade this server`);
+    this.#recordedVersion = Math.max(this.#recordedVersion, version);
+    return DONE;
   }
 
   #replace(tables: Tables): void {
@@ -213,7 +231,7 @@ export class StateStore implements Reading {
   }
 
   #run<T extends TableCommandType>(index: number, command: Command<T>): Results[T] | Refused {
-    const tx = new WriteTx(this.#tables, index);
+    const tx = new WriteTx(this.#tables, index, this.#recordedVersion);
     const point = definitionOf(command.type).neverHalfDone === true ? undefined : this.#tables.save();
     const result = attempt(tx, command);
     if (isFailure(result)) {

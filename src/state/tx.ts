@@ -9,12 +9,18 @@ import type { WatchHub } from "./watch.ts";
 export class WriteTx {
   readonly index: number;
   readonly tables: Tables;
+  /**
+   * The cluster version in the log, or 0 before there is one. A change to the effect of an existing
+   * command must depend on it, or servers of different versions would diverge.
+   */
+  readonly recordedVersion: number;
   readonly events: StateEvent[] = [];
   readonly #keys: string[] = [];
   readonly #prefixes: string[] = [];
   readonly #topics = new Set<string>();
 
-  constructor(tables: Tables, index: number) {
+  constructor(tables: Tables, index: number, recordedVersion: number) {
+    this.recordedVersion = recordedVersion;
     this.tables = tables;
     this.index = index;
   }

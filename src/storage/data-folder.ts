@@ -1,10 +1,10 @@
 import { join } from "node:path";
-import { KvorumError, messageOf } from "../base/errors.ts";
+import { KvorumError } from "../base/errors.ts";
 import { asNodeId, type NodeId } from "../base/ids.ts";
 import type { Platform } from "../platform/index.ts";
 import type { DataEncryption } from "./encryption/data-encryption.ts";
 import { CorruptError } from "./errors.ts";
-import { ENCRYPTED_FORMAT_VERSION, FORMAT_VERSION } from "./limits.ts";
+import { FormatFile } from "./format.ts";
 
 const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
 
@@ -67,31 +67,14 @@ async function checkFormat({ platform: { files }, folder, encryption }: DataFold
         "Choose an empty directory, and bring the keys over with `kv export` there and `kv import` here",
     );
   }
-  const path = join(folder, "format.json");
-  const content = await files.read(path);
-  if (content === undefined) {
-    if ((await files.list(join(folder, "raft", "log"))).length > 0) throw new CorruptError(path, "it is missing");
-    await files.replace(path, Buffer.from(`${JSON.stringify({ version: FORMAT_VERSION })}\n`));
-    return;
+  const file = encryption?.format ?? new FormatFile(files, folder);
+  const format = await file.read();
+  if (format === undefined) {
+    if ((await files.list(join(folder, "raft", "log"))).length > 0) throw new CorruptError(file.path, "it is missing");
+    return file.update();
   }
-  const version = readVersion(path, content);
-  if (version > ENCRYPTED_FORMAT_VERSION) {
-    throw new KvorumError("disk", `Cannot open data directory "${folder}": format ${version} is newer than ${ENCRYPTED_FORMAT_VERSION}`);
-  }
-  if (version === ENCRYPTED_FORMAT_VERSION && encryption === undefined)
+  if (format.encrypted && encryption === undefined)
     throw new KvorumError("config", `Cannot open data directory "${folder}": it is encrypted, and no key was given`);
-}
-
-function readVersion(path: string, content: Buffer): number {
-  let json: unknown;
-  try {
-    json = JSON.parse(content.toString("utf8"));
-  } catch (error) {
-    throw new CorruptError(path, messageOf(error), { cause: error });
-  }
-  const version = typeof json === "object" && json !== null && "version" in json ? json.version : undefined;
-  if (typeof version !== "number" || !Number.isSafeInteger(version) || version < 1) throw new CorruptError(path, "it names no version");
-  return version;
 }
 
 async function findNodeId({ platform, folder }: DataFolderOptions, wanted: string | undefined): Promise<NodeId> {

@@ -1,9 +1,3 @@
-/** The version of the data directory's layout and records that this program writes. */
-export const FORMAT_VERSION = 1;
-
-/** The version of a data directory of which some is encrypted. */
-export const ENCRYPTED_FORMAT_VERSION = 2;
-
 /** Bytes of the log written anew in one batch, so that a write never waits long behind it. */
 export const ENCRYPT_SLICE_BYTES = 1024 * 1024;
 

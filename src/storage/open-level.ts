@@ -6,6 +6,8 @@ import type { RaftStorage } from "../raft/index.ts";
 import type { DataEncryption } from "./encryption/data-encryption.ts";
 import { DataKeys } from "./encryption/data-keys.ts";
 import { CorruptError } from "./errors.ts";
+import { FormatFile } from "./format.ts";
+import { FormatGuard } from "./format-guard.ts";
 import { findDamagedTable, inspectLevel, type LevelCondition } from "./level/inspect.ts";
 import { LevelLog } from "./level-log.ts";
 import { CACHE_BYTES, WRITE_BUFFER_BYTES } from "./limits.ts";
@@ -66,6 +68,7 @@ export async function openLevel(options: LevelOptions): Promise<RaftStorage> {
     blame,
     onSpaceChanged: measure,
   });
+  const guard = new FormatGuard(options.encryption?.format ?? new FormatFile(files, options.folder));
   let attached: Disposable | undefined;
   const close = async (): Promise<void> => {
     attached?.[Symbol.dispose]();
@@ -83,11 +86,11 @@ export async function openLevel(options: LevelOptions): Promise<RaftStorage> {
         }
         return stored;
       },
-      write: (batch) => levelLog.write(batch),
+      write: guard.wrapWrite((batch) => levelLog.write(batch)),
       compact: (upTo) => levelLog.compact(upTo),
       [Symbol.asyncDispose]: close,
     },
-    snapshots,
+    snapshots: guard.wrapSnapshots(snapshots),
     [Symbol.asyncDispose]: close,
   };
 }

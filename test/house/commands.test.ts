@@ -27,7 +27,7 @@ describe("the numbers of commands in the log", () => {
   });
 
   it("are each given once, and leave the bit free that says a command may be left out", () => {
-    assert.equal(COMMAND_NUMBERS.size, Object.keys(COMMANDS).length + 1, "and one of the store's own");
+    assert.equal(COMMAND_NUMBERS.size, Object.keys(COMMANDS).length + 2, "the store applies two commands itself");
     assert([...COMMAND_NUMBERS.keys()].every((number) => number >= 1 && (number & 0x7f) !== 0 && number <= 0xff));
   });
 });

@@ -1,55 +1,63 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { asNodeId, type NodeId } from "../../src/base/ids.ts";
 import type { RaftNode } from "../../src/raft/index.ts";
 import { LogVersions } from "../../src/server/log-versions.ts";
 import { LOG_VERSION } from "../../src/state/index.ts";
 
-const idOf = (number: number): NodeId => asNodeId(`00000000-0000-4000-8000-00000000000${number}`);
-
-/** A leader of a cluster whose servers the test chooses. */
-function leader() {
-  const listeners: { leadership?: () => void; configuration?: () => void } = {};
-  let servers = [1];
-  const listen =
-    (kind: keyof typeof listeners) =>
-    (listener: (...told: never[]) => void): Disposable => {
-      listeners[kind] = listener as () => void;
-      return { [Symbol.dispose]: () => undefined };
-    };
-  const status = () => ({ id: idOf(1), configuration: { servers: servers.map((number) => ({ id: idOf(number) })) } });
-  const raft = { status, onLeadership: listen("leadership"), onConfiguration: listen("configuration") } as unknown as RaftNode;
-  return {
-    versions: new LogVersions(raft),
-    consistsOf: (...numbers: readonly number[]) => {
-      servers = [...numbers];
-      listeners.configuration?.();
-    },
-    isElected: () => listeners.leadership?.(),
+function createLeader(clusterVersion: number) {
+  const state = { clusterVersion };
+  const status = { role: "leader" };
+  let notify = (): void => undefined;
+  const onLeadership = (listener: () => void): Disposable => {
+    notify = listener;
+    return { [Symbol.dispose]: () => undefined };
   };
+  const versions = new LogVersions({ status: () => status, onLeadership } as unknown as RaftNode, state);
+  const changeRole = (role: string): void => {
+    status.role = role;
+    notify();
+  };
+  return { versions, state, changeRole };
 }
 
-describe("The version of the log that a leader writes", () => {
-  it("is its own while it is alone, and that of the oldest server otherwise", () => {
-    const { versions, consistsOf } = leader();
-    assert.equal(versions.common, LOG_VERSION);
-    consistsOf(1, 2, 3);
+describe("LogVersions", () => {
+  it("allows only version 0 until every server has reported to this leader", () => {
+    const { versions, changeRole } = createLeader(0);
     assert.equal(versions.common, 0);
-    versions.note(idOf(2), LOG_VERSION);
+    versions.setReported(1);
+    assert.equal(versions.common, 1);
+    changeRole("leader");
     assert.equal(versions.common, 0);
-    versions.note(idOf(3), undefined);
-    assert.equal(versions.common, 0);
-    versions.note(idOf(3), LOG_VERSION + 1);
+  });
+
+  it("allows a recorded version only after its entry is applied", () => {
+    const { versions, state } = createLeader(0);
+    versions.setReported(LOG_VERSION);
+    assert.equal(versions.common, 1);
+    state.clusterVersion = LOG_VERSION;
     assert.equal(versions.common, LOG_VERSION);
   });
 
-  it("is asked for anew by each leader, and forgets servers that are gone", () => {
-    const { versions, consistsOf, isElected } = leader();
-    consistsOf(1, 2, 3);
-    versions.note(idOf(2), LOG_VERSION);
-    consistsOf(1, 2);
+  it("keeps the cluster version without waiting for servers that are down", () => {
+    const { versions } = createLeader(LOG_VERSION);
     assert.equal(versions.common, LOG_VERSION);
-    isElected();
-    assert.equal(versions.common, 0);
+    assert.equal(versions.negotiation, undefined);
+  });
+
+  it("releases held writes when the leadership ends", async () => {
+    const { versions, changeRole } = createLeader(0);
+    const { negotiation } = versions;
+    assert(negotiation !== undefined);
+    changeRole("follower");
+    await negotiation;
+    assert.equal(versions.negotiation, undefined);
+  });
+
+  it("rejects a server older than the version that is in use or being raised to", () => {
+    const { versions } = createLeader(1);
+    assert.throws(() => versions.checkCanJoin({ address: "a:1" }), { code: "conflict", message: /Upgrade it first/ });
+    versions.checkCanJoin({ address: "a:1", logVersion: 1 });
+    versions.setReported(LOG_VERSION);
+    assert.throws(() => versions.checkCanJoin({ address: "a:1", logVersion: 1 }), { code: "conflict" });
   });
 });

@@ -60,7 +60,7 @@ describe("openDataFolder", () => {
     await using bench = await Bench.create();
     await writeFile(join(bench.folder, "format.json"), '{"version":9}');
 
-    await assert.rejects(openDataFolder(bench), { code: "disk", message: `Cannot open data directory "${bench.folder}": format 9 is newer than 2` });
+    await assert.rejects(openDataFolder(bench), { code: "disk", message: /: format 9 is newer than 3\. Run the newer version/ });
     await writeFile(join(bench.folder, "format.json"), '{"version":1}');
     await using _data = await openDataFolder(bench); // and has let go of it meanwhile
   });

@@ -80,6 +80,7 @@ function heard({ raft }: ServerContext, id: string): string {
 
 /** Throws `conflict` for a server that may not be added. One that had been a member knows others of this cluster: its log is of the same history. */
 export function refuseStranger(context: ServerContext, stats: ServerStats, address: string): void {
+  context.logVersions.checkCanJoin(stats);
   const { servers } = context.raft.status().configuration;
   if (!stats.empty && !stats.servers.some((id) => servers.some((known) => known.id === id))) {
     throw new KvorumError("conflict", `Cannot add server at "${address}": it has a log of its own; start it with an empty data directory`);

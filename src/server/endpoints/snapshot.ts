@@ -9,6 +9,7 @@ import { done, propose, type ServerContext } from "../context.ts";
 import { restoreAhead, restorePieceBytes } from "../limits.ts";
 import type { Reads } from "../reads.ts";
 import { newUuid } from "../uuid.ts";
+import { checkRestorable } from "./restore-version.ts";
 
 /** The whole state out and in. Consul api-docs, snapshots. */
 export class Snapshots {
@@ -58,6 +59,7 @@ export class Snapshots {
     await platform.files.makeFolder(this.#spoolFolder);
     await using archive = await readArchive(body, { files: platform.files, spoolPath: `${this.#spoolFolder}/restore-${id}` });
     refuseForeignState(archive.header);
+    await checkRestorable(this.#context, archive);
     logger.warn("Restoring a snapshot", { id: archive.header.id, index: archive.header.index, bytes: archive.header.sizeBytes });
     await this.#bring(id, archive.chunks());
     logger.info("Snapshot restored", { id: archive.header.id });

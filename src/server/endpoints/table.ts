@@ -1,5 +1,6 @@
 import { KvorumError } from "../../base/errors.ts";
 import type { MethodName, MethodsBy, RequestOf, ResponseOf } from "../../model/index.ts";
+import { upgradeRequiredError } from "../../state/index.ts";
 import type { ServerContext } from "../context.ts";
 import { readJournal } from "../journal.ts";
 import type { AclReplicator } from "../leader/acl-replication.ts";
@@ -101,7 +102,9 @@ export function isLocal(method: MethodName): method is LocalMethodName {
   return Object.hasOwn(LOCAL, method);
 }
 
-function orchestratorOf({ orchestrator }: LeaderParts): OrchestratorPort {
+function orchestratorOf({ context, orchestrator }: LeaderParts): OrchestratorPort {
   if (orchestrator === undefined) throw new KvorumError("internal", "This server runs no orchestrator");
+  const { common, negotiation } = context.logVersions;
+  if (common < 1 && negotiation === undefined) throw upgradeRequiredError("the orchestrator");
   return orchestrator;
 }

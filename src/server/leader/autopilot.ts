@@ -100,9 +100,7 @@ export class Autopilot {
 
   async #ask(member: Member): Promise<ServerStats | undefined> {
     try {
-      const stats = await this.#context.rpc.call({ id: member.id, address: member.address }, "Status.Server", {});
-      this.#context.logVersions.note(member.id, stats.logVersion);
-      return stats;
+      return await this.#context.rpc.call({ id: member.id, address: member.address }, "Status.Server", {});
     } catch (error) {
       passBugs(error);
       this.#context.logger.debug("Server does not tell how it is", { server: member.name, error: messageOf(error) });

@@ -10,6 +10,7 @@ import { keepAccess } from "./access.ts";
 import { AclReplicator } from "./acl-replication.ts";
 import { Addresses } from "./addresses.ts";
 import { Autopilot } from "./autopilot.ts";
+import { raiseClusterVersion, requireVersion } from "./cluster-version.ts";
 import { CoordinateBatch } from "./coordinate-batch.ts";
 import { Duties } from "./duties.ts";
 import { MemberReconciler } from "./reconcile-members.ts";
@@ -50,6 +51,7 @@ export function startDuties(context: ServerContext, { hub, rpc, members: pool, o
   scope.use(hub.onEvents((events) => events.forEach(tell)));
   scope.use(
     new Duties(context, [
+      { name: "cluster version", start: (term) => raiseClusterVersion(context, term) },
       { name: "restores", start: () => endAbandonedRestore(context) },
       { name: "session timers", start: (term) => timers.start(term) },
       { name: "tombstones", start: (term) => tombstones.start(term) },
@@ -58,9 +60,9 @@ export function startDuties(context: ServerContext, { hub, rpc, members: pool, o
       { name: "coordinates", start: (term) => coordinates.start(term) },
       { name: "members", start: (term) => members.start(term) },
       { name: "autopilot", start: (term) => autopilot.start(term) },
-      { name: "access control", start: (term) => keepAccess(context, term) },
+      requireVersion(context, 1, { name: "access control", start: (term) => keepAccess(context, term) }),
       { name: "replication of access control", start: (term) => replicator.start(term) },
-      ...(orchestrator === undefined ? [] : [{ name: "orchestrator", start: (term: Scope) => orchestrator.start(term) }]),
+      ...(orchestrator === undefined ? [] : [requireVersion(context, 1, { name: "orchestrator", start: (term) => orchestrator.start(term) })]),
     ]),
   );
   return { context, timers, autopilot, coordinates, orchestrator, replicator };

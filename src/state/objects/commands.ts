@@ -32,5 +32,5 @@ export const OBJECT_COMMANDS = {
 
 function writing<T extends ObjectTableName>(number: number, tables: readonly T[]): CommandDefinition<Batch<T>, Outcome<Written>> {
   const body = record<Batch<T>>({ changes: list(changeShape<T>(...tables)), whole: flag, at: whole });
-  return command({ number, since: 0, neverHalfDone: true, body, apply: (tx, batch) => ({ kind: "done", value: applyObjects(tx, batch as ObjectBatch) }) });
+  return command({ number, since: 1, neverHalfDone: true, body, apply: (tx, batch) => ({ kind: "done", value: applyObjects(tx, batch as ObjectBatch) }) });
 }

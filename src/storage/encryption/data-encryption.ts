@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { passBugs } from "../../base/assert.ts";
 import { KvorumError, messageOf } from "../../base/errors.ts";
 import type { Files, Logger, Platform } from "../../platform/index.ts";
-import { ENCRYPTED_FORMAT_VERSION, FORMAT_VERSION } from "../limits.ts";
+import { FormatFile } from "../format.ts";
 import { DataKeys } from "./data-keys.ts";
 import { EncryptedFiles } from "./encrypted-files.ts";
 import { type MasterKey, parseMasterKey, readMasterKeys } from "./master-key.ts";
@@ -31,6 +31,7 @@ export interface EncryptedLog {
 export class DataEncryption {
   /** The machine's files; the secret ones of the data directory are encrypted. */
   readonly files: Files;
+  readonly format: FormatFile;
   readonly keys = new DataKeys();
   readonly #options: DataEncryptionOptions;
   readonly #logger: Logger;
@@ -53,6 +54,7 @@ export class DataEncryption {
     this.#logger = options.platform.log.logger.named("storage");
     this.#encryptedFiles = new EncryptedFiles(options.platform.files, options.folder, this.keys);
     this.files = this.#encryptedFiles;
+    this.format = new FormatFile(options.platform.files, options.folder);
     this.#stored = stored;
     this.#unlockIndex = stored?.unlockIndex ?? 0;
   }
@@ -195,10 +197,10 @@ export class DataEncryption {
     const current = master === undefined ? 0 : Math.max(...plain.keys());
     const isPlain = current === 0 && plain.size === 0;
     const wrapped = new Map([...plain].map(([number, key]) => [number, master === undefined ? key : wrapKey(master, number, key)]));
-    if (this.#stored === undefined) await writeFormat(files, folder, ENCRYPTED_FORMAT_VERSION);
+    if (this.#stored === undefined) await this.format.update({ encrypted: true });
     const stored = isPlain ? undefined : { holder, current, complete, unlockIndex: this.#unlockIndex, keys: wrapped };
     await writeStoredKeys(files, folder, stored);
-    if (isPlain) await writeFormat(files, folder, FORMAT_VERSION);
+    if (isPlain) await this.format.update({ encrypted: false });
     this.#stored = stored;
     this.#plain = plain;
     this.#master = master;
@@ -248,11 +250,6 @@ interface Protection {
   readonly holder: Holder;
   readonly master: MasterKey | undefined;
   readonly complete: boolean;
-}
-
-/** Versions that know nothing of encryption refuse such a directory by this number. */
-async function writeFormat(files: Files, folder: string, version: number): Promise<void> {
-  await files.replace(join(folder, "format.json"), Buffer.from(`${JSON.stringify({ version })}\n`));
 }
 
 function isSame(a: MasterKey | undefined, b: MasterKey | undefined): boolean {

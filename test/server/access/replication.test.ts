@@ -43,7 +43,7 @@ describe("AclReplicator", () => {
     const settings = { enabled: true, primary: "dc1", replicationToken: () => "replication" };
     const raft = { propose: async (command: Uint8Array) => state.apply(state.lastIndex + 1, command) };
     const logger = { warn: () => undefined };
-    const context = { access: { settings }, logger, platform: { clock: realClock }, state, raft, logVersions: { common: 0 } } as unknown as ServerContext;
+    const context = { access: { settings }, logger, platform: { clock: realClock }, state, raft, logVersions: { common: 2 } } as unknown as ServerContext;
     const replicator = new AclReplicator(context, { of: () => ({ call }) as unknown as Backend });
     await using term = new Scope((name, error) => assert.fail(`${name}: ${String(error)}`));
 

@@ -1,0 +1,11 @@
+import type { Archive } from "../../archive/index.ts";
+import { inspectSnapshot, LOG_VERSION, upgradeRequiredError } from "../../state/index.ts";
+import type { ServerContext } from "../context.ts";
+
+/** Throws `unavailable` if a server of the cluster is too old to load the archive. */
+export async function checkRestorable({ logVersions }: ServerContext, archive: Archive): Promise<void> {
+  await logVersions.negotiation;
+  if (logVersions.common >= LOG_VERSION) return;
+  const { logVersion } = await inspectSnapshot(archive.chunks());
+  if (logVersion > logVersions.common) throw upgradeRequiredError("this snapshot");
+}

@@ -1,0 +1,81 @@
+import { passBugs } from "../../base/assert.ts";
+import { messageOf } from "../../base/errors.ts";
+import type { Scope } from "../../base/scope.ts";
+import { pause } from "../../platform/index.ts";
+import type { ServerEntry } from "../../raft/index.ts";
+import { encodeCommand, FIRST_RECORDED_VERSION, LOG_VERSION } from "../../state/index.ts";
+import type { ServerContext } from "../context.ts";
+import { VERSION_NEGOTIATION_MS, VERSION_POLL_MS } from "../limits.ts";
+import type { Duty } from "./duties.ts";
+
+/** Polls the servers in the background, and raises the cluster version once all are upgraded. */
+export function raiseClusterVersion(context: ServerContext, term: Scope): void {
+  const { logVersions, logger, platform, state } = context;
+  if (state.clusterVersion >= LOG_VERSION) return logVersions.endNegotiation();
+  term.spawn("version negotiation deadline", async (signal) => {
+    await pause(platform.clock, VERSION_NEGOTIATION_MS, signal);
+    if (!signal.aborted) logVersions.endNegotiation();
+  });
+  term.spawn("cluster version", async (signal) => {
+    while (!signal.aborted && state.clusterVersion < LOG_VERSION) {
+      try {
+        await negotiate(context, signal);
+      } catch (error) {
+        passBugs(error);
+        logger.debug("Failed to determine the cluster version", { error: messageOf(error) });
+      }
+      await pause(platform.clock, VERSION_POLL_MS, signal);
+    }
+  });
+}
+
+/** Wraps a duty that writes commands of log version `since`, so that it starts once it may. */
+export function requireVersion(context: ServerContext, since: number, duty: Duty): Duty {
+  const { logVersions, logger, platform } = context;
+  const startLater = async (term: Scope, signal: AbortSignal): Promise<void> => {
+    while (!signal.aborted) {
+      await pause(platform.clock, VERSION_POLL_MS, signal);
+      if (signal.aborted || logVersions.common < since) continue;
+      try {
+        return await duty.start(term);
+      } catch (error) {
+        passBugs(error);
+        logger.warn("Failed to start a leader duty; retrying", { duty: duty.name, error: messageOf(error) });
+      }
+    }
+  };
+  return {
+    name: duty.name,
+    async start(term) {
+      await logVersions.negotiation;
+      if (term.closed) return;
+      if (logVersions.common >= since) return duty.start(term);
+      logger.info("Leader duty waits until all servers are upgraded", { duty: duty.name });
+      term.spawn(duty.name, (signal) => startLater(term, signal));
+    },
+  };
+}
+
+/**
+ * Queries every server and acts on the oldest version. Rejects if a server does not respond: an
+ * earlier response does not count, because the server may be restarting with an older version.
+ */
+async function negotiate(context: ServerContext, signal: AbortSignal): Promise<void> {
+  const { logVersions, logger, raft, state } = context;
+  const { configuration, configurationIndex } = raft.status();
+  const versions = await Promise.all(configuration.servers.map((server) => queryVersion(context, server)));
+  if (signal.aborted || raft.status().configurationIndex !== configurationIndex) return;
+  const version = Math.min(LOG_VERSION, ...versions);
+  logVersions.setReported(version);
+  if (version >= FIRST_RECORDED_VERSION && version > state.clusterVersion) {
+    await raft.propose(encodeCommand({ type: "version.raise", body: { version } }, version));
+    logger.info("Cluster version raised", { version });
+  }
+  if (!signal.aborted) logVersions.endNegotiation();
+}
+
+async function queryVersion({ rpc, settings }: ServerContext, { id, address }: ServerEntry): Promise<number> {
+  if (id === settings.id) return LOG_VERSION;
+  const { logVersion = 0 } = await rpc.call({ id, address }, "Status.Server", {});
+  return logVersion;
+}

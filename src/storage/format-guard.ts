@@ -1,0 +1,50 @@
+import type { RaftLog, SnapshotStore } from "../raft/index.ts";
+import { entryVersion, snapshotVersion } from "../state/index.ts";
+import type { FormatFile } from "./format.ts";
+
+/**
+ * Raises the format number before a log entry or snapshot of a newer log version reaches the disk.
+ * An older build then refuses the data directory instead of failing on its contents.
+ */
+export class FormatGuard {
+  readonly #file: FormatFile;
+  /** The file is known to cover this log version. Every format covers version 1. */
+  #covered = 1;
+
+  constructor(file: FormatFile) {
+    this.#file = file;
+  }
+
+  wrapWrite(write: RaftLog["write"]): RaftLog["write"] {
+    return (batch) => {
+      let version = 0;
+      for (const entry of batch.entries) if (entry.kind === "command") version = Math.max(version, entryVersion(entry.data));
+      return version <= this.#covered ? write(batch) : this.#cover(version).then(() => write(batch));
+    };
+  }
+
+  wrapSnapshots(snapshots: SnapshotStore): SnapshotStore {
+    return {
+      latest: () => snapshots.latest(),
+      create: async (meta) => {
+        const sink = await snapshots.create(meta);
+        let isFirst = true;
+        return {
+          write: async (chunk) => {
+            if (isFirst) await this.#cover(snapshotVersion(chunk));
+            isFirst = false;
+            await sink.write(chunk);
+          },
+          commit: () => sink.commit(),
+          abort: () => sink.abort(),
+        };
+      },
+    };
+  }
+
+  async #cover(logVersion: number): Promise<void> {
+    if (logVersion <= this.#covered) return;
+    await this.#file.update({ logVersion });
+    this.#covered = Math.max(this.#covered, logVersion);
+  }
+}

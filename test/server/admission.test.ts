@@ -23,6 +23,7 @@ function alone(removedAgents: Readonly<Record<string, number>>) {
       status: () => ({ configuration: { servers: [leader] }, peers: [] }),
       changeMembership: async ({ kind, id }: { readonly kind: string; readonly id: string }) => void added.push(`${kind} ${id}`),
     },
+    logVersions: { checkCanJoin: () => undefined },
     rpc: { call: async () => stats },
     logger: { info: () => undefined, debug: () => undefined, warn: (_: string, { error }: { readonly error: string }) => warnings.push(error) },
   } as unknown as ServerContext;

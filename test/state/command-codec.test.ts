@@ -61,9 +61,9 @@ describe("commands in the log", () => {
     const changes = [{ table: "tasks", seen: 0, put: task }];
     const write = { type: "swarm.write", body: { changes, whole: true, at: 1 } } as unknown as Command<"swarm.write">;
     const bodyOf = (entry: Uint8Array): unknown => decodeMsgpack(entry.subarray(1));
-    assert.deepEqual(bodyOf(encodeCommand(write, 0)), write.body);
+    assert.throws(() => encodeCommand(write, 0), { code: "unavailable", message: /Cannot use the orchestrator/ });
     assert.deepEqual(Object.keys(bodyOf(encodeCommand(write, 1)) as object), ["changes", "whole", "at", "shared"]);
-    for (const version of [0, 1]) assert.deepEqual(decodeCommand(encodeCommand(write, version)), write);
+    for (const version of [1, 2]) assert.deepEqual(decodeCommand(encodeCommand(write, version)), write);
     assert.throws(() => encodeCommand({ type: "swarm.report", body: { reports: [], at: 1 } }, 0), { code: "unavailable", message: /runs an older version/ });
   });
 

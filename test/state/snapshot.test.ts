@@ -181,14 +181,14 @@ describe("snapshots of the state", () => {
     scramble(bench, numbers(3), 200);
     const whole = Buffer.concat([...bench.store.snapshot().chunks()]);
     const hash = bench.store.stateHash();
-    const newer = encodeRecord(HEADER, { format: 2, index: 1 });
+    const newer = encodeRecord(HEADER, { format: 99, index: 1 });
     const faults: readonly (readonly [string, Buffer, RegExp])[] = [
       ["cut in a record", whole.subarray(0, whole.length - 3), /cut short/],
       ["without its end", whole.subarray(0, whole.length - encodeRecord(END, { records: 999 }).length), /cut short/],
       ["empty", Buffer.alloc(0), /cut short/],
       ["with more behind its end", Buffer.concat([whole, whole]), /after its end/],
       ["without a header", encodeRecord(END, { records: 0 }), /header/],
-      ["of a newer format", newer, /format 2 is newer than 1/],
+      ["of a newer format", newer, /format 99 is newer than/],
       ["of an unknown record", Buffer.from([77, 0, 0, 0, 1, 0xc0]), /unknown record 77/],
       [
         "with a row of another shape",

@@ -19,6 +19,8 @@ export interface EngineCall {
   /** For the whole call; of a stream for its head. A minute when not given. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal | undefined;
+  /** Called when the response headers arrive, with the status code. */
+  readonly onResponse?: (status: number) => void;
 }
 
 export interface EngineAnswer {
@@ -44,6 +46,9 @@ export class Engine implements Disposable {
   readonly #clock: Clock;
   readonly #kept = new Agent({ keepAlive: true, maxFreeSockets: 8 });
   #version: Promise<string> | undefined;
+  #suspension: KvorumError | undefined;
+  /** The deadlines of the requests that are waiting for a response. */
+  readonly #pending = new Set<Deadline>();
 
   constructor(address: EngineAddress, clock: Clock) {
     this.address = address;
@@ -55,10 +60,29 @@ export class Engine implements Disposable {
     this.#kept.destroy();
   }
 
+  /** Fails pending and future requests with `error` until `resume`. Open streams continue. */
+  suspend(error: KvorumError): void {
+    this.#suspension = error;
+    // The engine may come back as another version.
+    this.#version = undefined;
+    for (const deadline of this.#pending) deadline.cancel(error);
+  }
+
+  resume(): void {
+    this.#suspension = undefined;
+  }
+
+  /** Checks that the engine responds, and negotiates the API version again. */
+  async ping(timeoutMs: number): Promise<void> {
+    const { status, headers, body } = await this.#whole({ method: "GET", path: "/_ping", timeoutMs }, "");
+    if (status >= 400) throw faultOf(status, body);
+    this.#version = Promise.resolve(negotiateVersion(headers));
+  }
+
   /** The API version spoken with this engine: the lower one of its newest and ours. */
   version(): Promise<string> {
     this.#version ??= this.#whole({ method: "GET", path: "/_ping" }, "").then(
-      ({ headers }) => lowerVersion(String(headers["api-version"] ?? API_VERSION), API_VERSION),
+      ({ headers }) => negotiateVersion(headers),
       (error: unknown) => {
         this.#version = undefined;
         throw error;
@@ -96,11 +120,11 @@ export class Engine implements Disposable {
   /** Resolves with the head; the reader reads the body to its end or destroys it. The call's signal ends it at any time. */
   async stream(call: EngineCall): Promise<IncomingMessage> {
     const prefix = `/v${await this.version()}`;
+    using late = this.#startDeadline(call, undefined);
     const controller = new AbortController();
     const end = (): void => controller.abort();
     call.signal?.addEventListener("abort", end, { once: true });
     if (call.signal?.aborted === true) end();
-    using late = new Deadline(this.#clock, call.timeoutMs ?? CALL_TIMEOUT_MS, undefined);
     late.signal.addEventListener("abort", end, { once: true });
     try {
       const message = await send(this.address, { ...sendingOf(call, prefix), agent: false, signal: controller.signal });
@@ -116,7 +140,7 @@ export class Engine implements Disposable {
   /** For `attach` and `exec`: the engine gives the connection away. */
   async hijack(call: EngineCall): Promise<Hijacked> {
     const { headers, ...rest } = sendingOf(call, `/v${await this.version()}`);
-    using late = new Deadline(this.#clock, call.timeoutMs ?? CALL_TIMEOUT_MS, call.signal);
+    using late = this.#startDeadline(call, call.signal);
     try {
       return await new Promise<Hijacked>((resolve, reject) => {
         const sent = begin(this.address, { ...rest, headers: { ...headers, Connection: "Upgrade", Upgrade: "tcp" }, agent: false, signal: late.signal });
@@ -130,11 +154,24 @@ export class Engine implements Disposable {
     }
   }
 
+  #startDeadline({ timeoutMs = CALL_TIMEOUT_MS }: EngineCall, signal: AbortSignal | undefined): Deadline {
+    if (this.#suspension !== undefined) throw this.#suspension;
+    const deadline = new Deadline(this.#clock, timeoutMs, signal);
+    this.#pending.add(deadline);
+    deadline.onDispose = () => this.#pending.delete(deadline);
+    return deadline;
+  }
+
   async #whole(call: EngineCall, prefix: string): Promise<EngineAnswer> {
-    using late = new Deadline(this.#clock, call.timeoutMs ?? CALL_TIMEOUT_MS, call.signal);
+    using late = this.#startDeadline(call, call.signal);
     try {
       const message = await send(this.address, { ...sendingOf(call, prefix), agent: this.#kept, signal: late.signal });
-      return { status: message.statusCode ?? 0, headers: message.headers, body: await bodyOf(message) };
+      const status = message.statusCode ?? 0;
+      call.onResponse?.(status);
+      const body = await bodyOf(message).catch((error: unknown) => {
+        throw error instanceof KvorumError ? error : unreachable(this.address, error);
+      });
+      return { status, headers: message.headers, body };
     } catch (error) {
       throw late.explain(error, `${call.method} ${call.path}`);
     }
@@ -143,6 +180,10 @@ export class Engine implements Disposable {
 
 function sendingOf({ method, path, headers, body }: EngineCall, prefix: string): Omit<Sending, "agent" | "signal"> & { readonly signal: undefined } {
   return { method, path: prefix + path, headers: headers ?? {}, body, signal: undefined };
+}
+
+function negotiateVersion(headers: IncomingHttpHeaders): string {
+  return lowerVersion(String(headers["api-version"] ?? API_VERSION), API_VERSION);
 }
 
 function lowerVersion(one: string, other: string): string {

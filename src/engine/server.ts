@@ -2,6 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerOptions } f
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { messageOf } from "../base/errors.ts";
+import { validateDockerHost } from "../docker/index.ts";
 import { type Clock, keepAlive, type Platform } from "../platform/index.ts";
 import { EventLog } from "./events/log.ts";
 import { checkHost, contextOf } from "./host-access.ts";
@@ -40,7 +41,7 @@ const SETTINGS: ServerOptions = {
 /** Serves Docker's Engine API for this node. Rejects with `config` and `unavailable`. */
 export async function openEngineApi({ api, engine: host, port, platform }: EngineApiOptions): Promise<EngineApi> {
   const logger = platform.log.logger.named("engine-api");
-  const engine = host === "" ? undefined : new NodeEngine(host, platform.clock);
+  const engine = host === "" || validateDockerHost(host) !== undefined ? undefined : new NodeEngine(host, platform.clock);
   const events = new EventLog(platform.clock);
   port.onEvent((event) => events.add(event));
   const context: EngineApiContext = { engine, port, platform, logger, events };

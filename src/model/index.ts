@@ -23,6 +23,7 @@ export type * from "./session.ts";
 export * from "./shapes.ts";
 export { changesOf, heldIn, usedBy, withChanges, withDelta } from "./swarm/assignment-changes.ts";
 export type * from "./swarm/calls.ts";
+export * from "./swarm/capabilities.ts";
 export { type ExpansionContext, expandContainerSpec, expandPayload, taskName } from "./swarm/expand.ts";
 export type { ExplainedTask, Explanation, RebalancePlan } from "./swarm/explanation.ts";
 export { newSwarmId } from "./swarm/ids.ts";

@@ -25,7 +25,7 @@ import {
 } from "./shapes.ts";
 import type { Admission, Admitted, Assignments, EngineRequest, EngineResponse, NodeAccess, NodeNetworks, NodeReport } from "./swarm/calls.ts";
 import type { LogPiece } from "./swarm/logs.ts";
-import type { NodeRow, ServiceRow, TaskRow } from "./swarm/rows.ts";
+import type { MissingCapabilities, NodeRow, ServiceRow, TaskRow } from "./swarm/rows.ts";
 import type { TrafficChanges } from "./swarm/traffic.ts";
 import type { TxnAnswer } from "./txn.ts";
 
@@ -45,9 +45,10 @@ const engineRequest = record<EngineRequest>({
   registryAuth: text,
   acceptsBytes: optional(flag),
 });
+const missingCapabilities = dictionary(having({ reason: text, except: optional(list(text)) })) as Shape<MissingCapabilities>;
 const nodeReport = record<NodeReport>({
   nodeId: text,
-  description: optional(having({ Hostname: text })),
+  description: optional(having({ Hostname: text, MissingCapabilities: optional(missingCapabilities) })),
   tunnelKey: optional(text),
   issuer: optional(text),
   leaving: optional(flag),

@@ -1,5 +1,5 @@
 import { KvorumError } from "../base/errors.ts";
-import type { NodeReport, NodeRow, TaskReport, TaskRow, TaskStatus } from "../model/index.ts";
+import type { NodeDescription, NodeReport, NodeRow, TaskReport, TaskRow, TaskStatus } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { SwarmView } from "../state/index.ts";
 import { maxReportedStatuses, maxReportTries, maxWaitingReports } from "./limits.ts";
@@ -85,7 +85,8 @@ export class Reports {
     const described = batch.flatMap((waiting) => {
       const node = view.nodes.get(waiting.report.nodeId);
       if (node === undefined) return [];
-      const { description = node.description, tunnelKey = node.tunnelKey, issuer = node.issuer, leaving = false } = waiting.report;
+      const description = mergeDescription(node.description, waiting.report.description);
+      const { tunnelKey = node.tunnelKey, issuer = node.issuer, leaving = false } = waiting.report;
       if (waiting.report.description === undefined && tunnelKey === node.tunnelKey && issuer === node.issuer && !leaving) return [];
       const keys = { ...(tunnelKey === undefined ? {} : { tunnelKey }), ...(issuer === undefined ? {} : { issuer }) };
       return [{ waiting, node: { ...node, description, status: statusOf({ ...node, description }, leaving), ...keys } }];
@@ -95,6 +96,17 @@ export class Reports {
     const { conflicts } = await this.#context.write(changes, { whole: false });
     return conflicts.flatMap(({ at }) => described[at]?.waiting ?? []);
   }
+}
+
+/**
+ * Retains the last known labels, resources and platform of an engine that a restarted agent has
+ * not reached yet. Without them, running tasks would be evicted for violating their constraints.
+ */
+function mergeDescription(stored: NodeDescription | undefined, reported: NodeDescription | undefined): NodeDescription | undefined {
+  if (stored === undefined || reported === undefined) return reported ?? stored;
+  const isEngineUnknown = reported.EngineOutage !== undefined && reported.Engine.EngineVersion === "";
+  if (!isEngineUnknown || stored.Engine.EngineVersion === "") return reported;
+  return { ...reported, Platform: stored.Platform, Resources: stored.Resources, Engine: stored.Engine };
 }
 
 /** A node that tells what it is can take tasks at once: so nobody who reads its name finds its state unknown. */

@@ -3,6 +3,7 @@ import { CowTree } from "../base/cow-tree.ts";
 import { deepEqual } from "../base/deep-equal.ts";
 import {
   expandContainerSpec,
+  isOnLostEngine,
   type NodeRow,
   type ServiceRow,
   type TaskRow,
@@ -62,7 +63,8 @@ export class TrafficTable {
       if (this.#entries.has(serviceId) && (isReached(old) || isReached(after))) this.#setTask(serviceId, key, placeOf(view, after));
     }
     for (const { key, before: old, after } of differences(before.nodes, view.nodes)) {
-      if (old?.status.state === after?.status.state && old?.status.address === after?.status.address) continue;
+      const isEngineUnchanged = old?.description?.EngineOutage === after?.description?.EngineOutage;
+      if (isEngineUnchanged && old?.status.state === after?.status.state && old?.status.address === after?.status.address) continue;
       for (const task of view.tasksOfNode(key)) this.#setTask(task.serviceId, task.id, placeOf(view, task));
     }
   }
@@ -163,7 +165,7 @@ function headOf(row: ServiceRow | undefined): Head | undefined {
 /** `undefined`: nobody reaches it. */
 function placeOf(view: SwarmView, task: TaskRow | undefined): TrafficTask | undefined {
   const node = task === undefined ? undefined : view.nodes.get(task.nodeId);
-  if (task === undefined || !isReached(task) || node === undefined || node.status.state === "down") return undefined;
+  if (task === undefined || !isReached(task) || node === undefined || node.status.state === "down" || isOnLostEngine(task, node)) return undefined;
   const { ports } = task.status;
   return { id: task.id, name: taskName(task), hostname: hostnameOf(task, node), nodeId: node.id, host: node.status.address, ports, networks: task.networks };
 }

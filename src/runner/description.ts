@@ -1,77 +1,120 @@
+import { passBugs } from "../base/assert.ts";
 import { deepEqual } from "../base/deep-equal.ts";
-import { messageOf } from "../base/errors.ts";
+import { KvorumError, messageOf } from "../base/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../base/json.ts";
 import type { Scope } from "../base/scope.ts";
-import type { Engine } from "../docker/index.ts";
-import type { GenericResource, Labels, NodeDescription } from "../model/index.ts";
+import type { GenericResource, Labels, MissingCapabilities, NodeDescription } from "../model/index.ts";
 import { type Clock, type Logger, type Machine, pause } from "../platform/index.ts";
+import { objectIn } from "./engine/inspected.ts";
+import type { EngineInfo, EngineMonitor } from "./engine/monitor.ts";
 import { DESCRIPTION_INTERVAL_MS, RETRY_MAX_MS } from "./limits.ts";
 
 export interface DescriptionOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly machine: Machine;
-  readonly engine: Engine | undefined;
+  readonly monitor: EngineMonitor | undefined;
   /** Whether plain processes run here. */
   readonly processes: boolean;
+  /** Returns what the node lacks, apart from a working engine, which `monitor` reports. */
+  missingCapabilities(): Promise<MissingCapabilities>;
   /** What the node's certificate says; `undefined` while it has none. */
   tls(): NodeDescription["TLSInfo"];
   /** Gets the first description and every one that differs from the last. */
   onChange(description: NodeDescription): void;
 }
 
-/** What this node is: read at the start and again now and then, since labels and resources may change while the agent runs. */
+/** Describes this node at startup, periodically, and when its engine fails or recovers. */
 export class Description {
-  readonly #with: DescriptionOptions;
+  readonly #options: DescriptionOptions;
   #last: NodeDescription | undefined;
   #known: () => void = () => undefined;
   readonly #first = new Promise<void>((resolve) => (this.#known = resolve));
 
   constructor(scope: Scope, options: DescriptionOptions) {
-    this.#with = options;
+    this.#options = options;
+    let wake = new AbortController();
+    options.monitor?.onChange(() => wake.abort());
+    scope.signal.addEventListener("abort", () => wake.abort(), { once: true });
     scope.spawn("node description", async (signal) => {
+      await options.monitor?.probed;
       while (!signal.aborted) {
+        wake = new AbortController();
         const read = await this.#read();
-        await pause(options.clock, read ? DESCRIPTION_INTERVAL_MS : RETRY_MAX_MS, signal);
+        await pause(options.clock, read ? DESCRIPTION_INTERVAL_MS : RETRY_MAX_MS, wake.signal);
       }
+      // Tasks that wait for the description must not delay the agent's shutdown.
+      this.#known();
     });
   }
 
-  /** Resolves when it is known. */
+  /** Resolves with the description. Rejects with `unavailable` if the agent stops first. */
   async current(): Promise<NodeDescription> {
     await this.#first;
-    return this.#last ?? this.current();
+    if (this.#last === undefined) throw new KvorumError("unavailable", "The agent is stopping");
+    return this.#last;
   }
 
   async #read(): Promise<boolean> {
-    const { engine, machine, processes, logger, onChange, tls } = this.#with;
     try {
-      const plain =
-        engine === undefined ? ofMachine(await machine.report(), machine.runtime()) : ofEngine(await engine.object({ method: "GET", path: "/info" }));
-      const plugins = [...(plain.Engine.Plugins ?? []), ...(processes ? [PROCESS_RUNTIME] : [])];
-      const tlsInfo = tls();
-      const description = { ...plain, Engine: { ...plain.Engine, Plugins: plugins }, ...(tlsInfo === undefined ? {} : { TLSInfo: tlsInfo }) };
+      const description = await this.#describe();
       if (!deepEqual(description, this.#last)) {
         this.#last = description;
-        onChange(description);
+        this.#options.onChange(description);
       }
       this.#known();
       return true;
     } catch (error) {
-      logger.warn("Cannot describe this node yet", { error: messageOf(error) });
+      passBugs(error);
+      this.#options.logger.warn("Cannot describe this node yet", { error: messageOf(error) });
       return false;
     }
   }
+
+  async #describe(): Promise<NodeDescription> {
+    const { monitor, machine, processes, missingCapabilities, tls } = this.#options;
+    const [info, outage] = [monitor?.info, monitor?.outage];
+    const base = info === undefined ? ofMachine(await machine.report(), machine.runtime()) : ofEngine(info);
+    const missing = { ...(await missingCapabilities()), ...(outage && { containers: { reason: outage.reason } }) };
+    const tlsInfo = tls();
+    return {
+      ...base,
+      Engine: { ...base.Engine, Plugins: [...(base.Engine.Plugins ?? []), ...(processes ? [PROCESS_RUNTIME] : [])] },
+      ...(tlsInfo && { TLSInfo: tlsInfo }),
+      ...(Object.keys(missing).length > 0 && { MissingCapabilities: missing }),
+      ...(outage && { EngineOutage: outage.isLost ? "lost" : "recent" }),
+    };
+  }
 }
 
-/** By this the scheduler sees where plain processes may run. */
+/** Shows in `node inspect` that the node runs process tasks. */
 const PROCESS_RUNTIME = { Type: "Runtime", Name: "process" } as const;
 
-function ofEngine(info: JsonObject): NodeDescription {
-  const plugins = info["Plugins"];
+/** The plugin types of a node description, by the capability that a managed plugin declares. */
+const PLUGIN_TYPES: ReadonlyMap<string, string> = new Map([
+  ["logdriver", "Log"],
+  ["networkdriver", "Network"],
+  ["volumedriver", "Volume"],
+  ["authz", "Authorization"],
+]);
+
+/** Lists built-in, legacy and enabled managed plugins. `GET /info` omits some of the latter. */
+function listPlugins({ info, plugins }: EngineInfo): NonNullable<NodeDescription["Engine"]["Plugins"]> {
+  const enabled = plugins.filter(({ Enabled }) => Enabled === true);
+  return [...PLUGIN_TYPES].flatMap(([capability, Type]) => {
+    const managed = enabled.filter((plugin) => {
+      const interfaces = textsIn(objectIn(objectIn(plugin, "Config"), "Interface")["Types"]);
+      return interfaces.some((name) => name.startsWith(`docker.${capability}/`));
+    });
+    const names = new Set([...textsIn(objectIn(info, "Plugins")[Type]), ...managed.map(({ Name }) => String(Name))]);
+    return [...names].sort().map((Name) => ({ Type, Name }));
+  });
+}
+
+function ofEngine(engine: EngineInfo): NodeDescription {
+  const { info } = engine;
   const labels = textsIn(info["Labels"]);
   const generic = info["GenericResources"];
-  const kinds = isJsonObject(plugins) ? ["Log", "Network", "Volume", "Authorization"].map((kind) => [kind, textsIn(plugins[kind])] as const) : [];
   return {
     Hostname: String(info["Name"] ?? ""),
     Platform: { Architecture: String(info["Architecture"] ?? ""), OS: String(info["OSType"] ?? "") },
@@ -83,7 +126,7 @@ function ofEngine(info: JsonObject): NodeDescription {
     Engine: {
       EngineVersion: String(info["ServerVersion"] ?? ""),
       ...(labels.length === 0 ? {} : { Labels: labelsOf(labels) }),
-      Plugins: kinds.flatMap(([kind, names]) => [...names].sort().map((name) => ({ Type: kind, Name: name }))),
+      Plugins: listPlugins(engine),
     },
   };
 }

@@ -17,6 +17,14 @@ export const OFFER_AGAIN_MS = 500;
 export const ATTACHED_TOGETHER_MS = 50;
 /** The node's description is read again so often. */
 export const DESCRIPTION_INTERVAL_MS = 20_000;
+/** Pause between probes of the engine. A probe costs the engine less than a millisecond. */
+export const ENGINE_PROBE_INTERVAL_MS = 2_000;
+/** An engine that needs longer for a ping is hung. Generous, as a busy host must not fail it. */
+export const ENGINE_PROBE_TIMEOUT_MS = 10_000;
+/** How long a starting node waits for its engine before it reports itself without one. */
+export const ENGINE_FIRST_PROBE_MS = 3_000;
+/** After an outage this long, running containers count as lost. A restart of dockerd is shorter. */
+export const ENGINE_LOST_MS = 20_000;
 /** Exit code of what was ended by force: 128 and the number of SIGKILL. */
 export const KILLED = 137;
 /** A pull of some gigabytes over a slow line. */

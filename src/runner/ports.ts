@@ -1,5 +1,5 @@
 import type { JsonObject } from "../base/json.ts";
-import type { Assignments, LogLine, NetworkRow, NodeReport, PortConfig, Read, TaskLogOptions, TaskRow } from "../model/index.ts";
+import type { Assignments, LogLine, MissingCapabilities, NetworkRow, NodeReport, PortConfig, Read, TaskLogOptions, TaskRow } from "../model/index.ts";
 
 /** The servers, as the runner of a node's tasks needs them. */
 export interface RunnerPort {
@@ -97,4 +97,6 @@ export interface Driver {
   existing(): Promise<readonly string[]>;
   /** Takes away networks of the cluster that are not among these: no task of this node uses them any more. */
   keepNetworks(ids: ReadonlySet<string>): Promise<void>;
+  /** Returns the optional features that the driver lacks on this node. Polled periodically. */
+  missingCapabilities?(): Promise<MissingCapabilities>;
 }

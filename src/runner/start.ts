@@ -1,9 +1,10 @@
 import type { Scope } from "../base/scope.ts";
-import { Engine, engineOf } from "../docker/index.ts";
-import { isProcessImage, type LogLine, type NodeDescription, type TaskLogOptions, type TaskRow } from "../model/index.ts";
+import { Engine, engineOf, validateDockerHost } from "../docker/index.ts";
+import { isProcessImage, type LogLine, type MissingCapabilities, type NodeDescription, type TaskLogOptions, type TaskRow } from "../model/index.ts";
 import type { Logger, RealPlatform } from "../platform/index.ts";
 import { Description } from "./description.ts";
 import { EngineDriver } from "./engine/driver.ts";
+import { EngineMonitor } from "./engine/monitor.ts";
 import { TaskFault } from "./fault.ts";
 import { TaskFiles } from "./payloads.ts";
 import type { Driver, Registrations, RunnerPort, SharedNetworks } from "./ports.ts";
@@ -27,6 +28,8 @@ export interface RunnerOptions {
   readonly engine: string | undefined;
   /** Missing: containers on an overlay network reach those of their own node alone. */
   readonly sharedNetworks?: SharedNetworks | undefined;
+  /** Returns what the node lacks outside the drivers, such as overlays. Polled periodically. */
+  readonly missingCapabilities?: () => MissingCapabilities | Promise<MissingCapabilities>;
   /** Of this agent alone: what its tasks need on this machine. Secrets are not among it where the machine can keep files in memory. */
   readonly folder: string;
   /** Containers to keep ready, each with a network for a task. None when not given. */
@@ -57,16 +60,18 @@ export interface Runner {
   logs(of: { readonly serviceId: string } | { readonly taskId: string }, wish: TaskLogOptions, signal: AbortSignal): readonly TaskOutput[];
 }
 
-const PROCESSES_OFF = "plain processes are switched off on this node: start its agent with -enable-process-tasks, or set enable_process_tasks";
+const PROCESSES_OFF = "Process tasks are disabled; start the agent with -enable-process-tasks, or set enable_process_tasks";
+const NO_ENGINE = "The agent is configured without a container engine; set engine to the address of one";
 
 /** Runs the tasks that the servers give this node, until the scope closes: then they run on, and the next runner takes them over. */
 export function startRunner(scope: Scope, options: RunnerOptions): Runner {
   const { platform, logger, nodeId, port, registrations, spareSandboxes = 0, tls = () => undefined } = options;
   const { clock } = platform;
   const reporter = new Reporter({ nodeId, port, clock, logger, signal: scope.signal });
-  const engine = options.engine === undefined ? undefined : scope.use(new Engine(engineOf(options.engine), clock));
-  const describing = { clock, logger, machine: platform.machine, engine, processes: options.processes !== undefined, tls };
-  const description = new Description(scope, { ...describing, onChange: (now) => reporter.description(now) });
+  const engineError = options.engine === undefined ? NO_ENGINE : validateDockerHost(options.engine);
+  if (options.engine !== undefined && engineError !== undefined) logger.warn("Cannot run containers", { reason: engineError });
+  const engine = options.engine === undefined || engineError !== undefined ? undefined : scope.use(new Engine(engineOf(options.engine), clock));
+  const monitor = engine && new EngineMonitor(scope, { engine, clock, logger });
   const node = (): Promise<NodeDescription> => description.current();
   const taskFiles = new TaskFiles(platform.privateFiles, { nodeId, onDisk: `${options.folder}/files` });
   const containers =
@@ -77,8 +82,23 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
     options.processes === undefined
       ? undefined
       : new ProcessDriver({ ...platform, ...options.processes, logger, taskFiles, node, folder: `${options.folder}/processes` });
-  const driverOf = (task: TaskRow): Driver =>
-    isProcess(task) ? (processes ?? refusal(PROCESSES_OFF)) : (containers ?? refusal("this node has no container engine"));
+  const processDriver: Driver = processes ?? unavailableDriver("processes", PROCESSES_OFF);
+  const containerDriver: Driver = containers ?? unavailableDriver("containers", engineError ?? NO_ENGINE);
+  const driverOf = (task: TaskRow): Driver => (isProcess(task) ? processDriver : containerDriver);
+  const description: Description = new Description(scope, {
+    clock,
+    logger,
+    machine: platform.machine,
+    monitor,
+    processes: processes !== undefined,
+    tls,
+    missingCapabilities: async () => ({
+      ...(await options.missingCapabilities?.()),
+      ...(await processDriver.missingCapabilities?.()),
+      ...(await containerDriver.missingCapabilities?.()),
+    }),
+    onChange: (current) => reporter.description(current),
+  });
   const tasks = new Tasks(scope, {
     clock,
     logger,
@@ -109,12 +129,22 @@ function isProcess({ spec }: TaskRow): boolean {
   return isProcessImage(spec.ContainerSpec?.Image ?? "");
 }
 
-/** For a task that this node cannot run. */
-function refusal(why: string): Driver {
-  const refuse = (): Promise<never> => Promise.reject(new TaskFault(why));
+/** Returns a driver that reports its absence, and rejects tasks that an older leader assigns. */
+function unavailableDriver(capability: "containers" | "processes", reason: string): Driver {
+  const refuse = (): Promise<never> => Promise.reject(new TaskFault(reason));
   const nothing = (): Promise<undefined> => Promise.resolve(undefined);
   const logs = async function* (): AsyncGenerator<readonly LogLine[]> {
     // it has written nothing
   };
-  return { logs, prepare: refuse, start: refuse, ended: refuse, stop: nothing, remove: nothing, existing: () => Promise.resolve([]), keepNetworks: nothing };
+  return {
+    logs,
+    prepare: refuse,
+    start: refuse,
+    ended: refuse,
+    stop: nothing,
+    remove: nothing,
+    existing: () => Promise.resolve([]),
+    keepNetworks: nothing,
+    missingCapabilities: async () => ({ [capability]: { reason } }),
+  };
 }

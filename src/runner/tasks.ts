@@ -4,6 +4,7 @@ import type { Scope } from "../base/scope.ts";
 import { type Assignments, type TaskRow, usedBy } from "../model/index.ts";
 import { type Clock, type Logger, pause } from "../platform/index.ts";
 import { TaskController } from "./controller.ts";
+import { isPassing } from "./fault.ts";
 import { RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
 import type { Driver, Registrations, RunnerPort, Work } from "./ports.ts";
 import type { Reporter } from "./reporter.ts";
@@ -78,7 +79,7 @@ export class Tasks {
           continue;
         }
         this.#take(value, delta);
-        if (strangers) await this.#removeStrangers(new Set(value.tasks.map(({ id }) => id)));
+        if (strangers) for (const driver of this.#with.drivers) void this.#until("list tasks", () => this.#removeStrangers(driver));
         strangers = false;
       } catch (error) {
         if (signal.aborted) return;
@@ -117,7 +118,7 @@ export class Tasks {
     for (const driver of this.#with.drivers) {
       driver.keepNetworks(this.#usedNetworks).catch((error: unknown) => {
         passBugs(error);
-        this.#with.logger.warn("Cannot remove a network", { error: messageOf(error) });
+        if (!isPassing(error)) this.#with.logger.warn("Cannot remove a network", { error: messageOf(error) });
       });
     }
   }
@@ -149,13 +150,11 @@ export class Tasks {
   }
 
   /** What an earlier life of this agent has left, and nobody wants any more. */
-  async #removeStrangers(wanted: ReadonlySet<string>): Promise<void> {
-    for (const driver of this.#with.drivers) {
-      for (const id of await driver.existing()) {
-        if (wanted.has(id) || this.#running.has(id) || this.#removing.has(id)) continue;
-        this.#with.logger.info("Removing a task that is no longer assigned to this node", { task: id });
-        void this.#until(`remove task ${id}`, () => driver.remove(id));
-      }
+  async #removeStrangers(driver: Driver): Promise<void> {
+    for (const id of await driver.existing()) {
+      if (this.#running.has(id) || this.#removing.has(id)) continue;
+      this.#with.logger.info("Removing a task that is no longer assigned to this node", { task: id });
+      void this.#until(`remove task ${id}`, () => driver.remove(id));
     }
   }
 
@@ -167,7 +166,7 @@ export class Tasks {
         return;
       } catch (error) {
         if (this.#scope.closed) return;
-        this.#with.logger.warn(`Cannot ${what} yet`, { error: messageOf(error) });
+        this.#with.logger[isPassing(error) ? "debug" : "warn"](`Cannot ${what} yet`, { error: messageOf(error) });
         await pause(this.#with.clock, waitMs, this.#scope.signal);
       }
     }

@@ -26,6 +26,8 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   // Cluster
 
   // Nodes
+  "nodes/description.MissingCapabilities": [2, "keep"],
+  "nodes/description.EngineOutage": [2, "keep"],
 
   // Services
 

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { KvorumError } from "../base/errors.ts";
 import type { Scope } from "../base/scope.ts";
 import type { RuntimeConfig } from "../config/index.ts";
+import { DEFAULT_DOCKER_HOST } from "../docker/index.ts";
 import type { NodeDescription, TaskRow } from "../model/index.ts";
 import type { RunningClient, RunningNode } from "../node/index.ts";
 import type { Overlay } from "../overlay/index.ts";
@@ -98,7 +99,8 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     },
     registrations,
     tls: () => undefined,
-    engine,
+    // Docker may be installed or started later, so its default socket is probed even if it is absent.
+    engine: engine ?? (config.engine.host === "none" ? undefined : DEFAULT_DOCKER_HOST),
     sharedNetworks: overlay && {
       nameServers,
       settingsOf: (network) => overlay.settingsOf(network),

@@ -64,6 +64,7 @@ export const ARROWS: Readonly<Record<string, readonly string[]>> = {
   embed: ["base", "platform", "client", "watch", "config", "node"],
   swarm: [
     "base",
+    "docker",
     "platform",
     "certificates",
     "model",

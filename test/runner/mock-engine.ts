@@ -12,6 +12,7 @@ interface Container {
 /** A Docker engine that keeps containers in a table. */
 export class MockEngine implements AsyncDisposable {
   readonly containers = new Map<string, Container>();
+  plugins: readonly JsonObject[] = [];
   networks: readonly JsonObject[] = [];
   /** Containers that are no tasks, as the engine tells all of each. */
   others: readonly JsonObject[] = [];
@@ -87,6 +88,7 @@ export class MockEngine implements AsyncDisposable {
   #answer(method: string, { pathname, searchParams }: URL, body: JsonObject): readonly [status: number, body?: unknown] {
     const [, kind, given = "", action = ""] = pathname.split("/");
     if (kind === "networks") return [200, given === "" ? this.networks : this.networks.find(({ Name }) => Name === given)];
+    if (kind === "plugins") return [200, this.plugins];
     if (kind !== "containers") return [200, {}];
     const name = searchParams.get("name") ?? given;
     this.calls.push(`${method} ${given === "create" || given === "json" ? given : `* ${action}`.trim()}`);

@@ -86,7 +86,7 @@ describe("tasks as plain processes", () => {
           ["rejected", "Invalid signal: SIGNOTHING"],
           ["failed", `${failed}port ${port} is already in use on this node`],
           ["failed", `${failed}unable to get secret from secret store: secret db-key not found`],
-          ["rejected", "this node has no container engine"],
+          ["rejected", "The agent is configured without a container engine; set engine to the address of one"],
         ]);
       } finally {
         taken.close();

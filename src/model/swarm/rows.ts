@@ -67,6 +67,22 @@ export interface NodeRow extends Row {
   readonly status: { readonly state: NodeState; readonly message: string; readonly address: string };
 }
 
+/** A feature of a node that tasks can depend on. */
+export type Capability = "containers" | "processes" | "process-limits" | "process-user" | "overlay" | "encrypted-overlay";
+
+export interface MissingCapability {
+  /** The cause and, if known, the fix. Shown to users; keep it stable, as each change is stored. */
+  readonly reason: string;
+  /**
+   * Values that work nevertheless: the accepted `--user` values for `process-user`, and any of
+   * `cpu`, `memory` and `pids` for `process-limits`.
+   */
+  readonly except?: readonly string[];
+}
+
+/** A node reports only what it lacks, so an older agent that reports nothing gets every task. */
+export type MissingCapabilities = { readonly [C in Capability]?: MissingCapability };
+
 export interface NodeDescription {
   readonly Hostname: string;
   readonly Platform: { readonly Architecture: string; readonly OS: string };
@@ -77,6 +93,13 @@ export interface NodeDescription {
     readonly Plugins?: readonly { readonly Type: string; readonly Name: string }[];
   };
   readonly TLSInfo?: { readonly TrustRoot: string; readonly CertIssuerSubject: string; readonly CertIssuerPublicKey: string };
+  /** Not part of Docker's API. Absent if the node lacks nothing, or its agent is older. */
+  readonly MissingCapabilities?: MissingCapabilities;
+  /**
+   * Not part of Docker's API. Set while the node's engine is unusable: `recent` while it may be
+   * restarting, then `lost`, which means that the state of its containers is unknown.
+   */
+  readonly EngineOutage?: "recent" | "lost";
 }
 
 export interface ServiceRow extends Row {

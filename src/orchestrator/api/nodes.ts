@@ -1,4 +1,4 @@
-import type { NodeRow, NodeSpec, SwarmChange } from "../../model/index.ts";
+import { listMissingCapabilities, type NodeRow, type NodeSpec, type SwarmChange } from "../../model/index.ts";
 import { hasLeft, withoutTimes } from "../plan/index.ts";
 import { answer, bodyOf, type Call, EMPTY, type Handler, write } from "./call.ts";
 import { badRequest, failure, outOfSequence, refusal } from "./fault.ts";
@@ -15,7 +15,7 @@ const FILTERS = ["name", "id", "label", "node.label", "role", "membership"];
 const ROLES = ["worker", "manager"] as const;
 const AVAILABILITIES = ["active", "pause", "drain"] as const;
 
-/** `GET /nodes` */
+/** `GET /nodes`. With `capabilities=1`, which Docker does not have, adds `MissingCapabilities`. */
 export const listNodes: Handler = async (call) => {
   const filters = new Map(filtersOf(call, FILTERS));
   filters.set("role", wordsOf(filters, "role", ROLES));
@@ -30,8 +30,13 @@ export const listNodes: Handler = async (call) => {
       isOneOf(filters, "membership", "accepted"),
   );
   const about = { tls: await tlsOf(call), managers: managersOf(call.context) };
-  return listAnswer(call, nodes, (node) => nodeJson(node, about));
+  if (!looseFlag(call, "capabilities")) return listAnswer(call, nodes, (node) => nodeJson(node, about));
+  return listAnswer(call, nodes, (node) => ({ ...nodeJson(node, about), MissingCapabilities: missingCapabilitiesJson(node) }));
 };
+
+function missingCapabilitiesJson(node: NodeRow): readonly object[] {
+  return listMissingCapabilities(node).map(([Name, { reason }]) => ({ Name, Reason: reason }));
+}
 
 async function tlsOf({ view: { cluster } }: Call): Promise<Readonly<Record<string, string>>> {
   return cluster === undefined ? {} : tlsJson(cluster.authority.certificate);

@@ -35,7 +35,7 @@ export function bestMove(
 ): Move | undefined {
   const [first] = tasks;
   if (first === undefined) return undefined;
-  const needs = needsOf(first);
+  const needs = needsOf(first, planState);
   const place = placer(service, planState);
   const byNode = new Map(tasks.map((task) => [task.nodeId, task]));
   let from: Place | undefined;

@@ -1,9 +1,10 @@
-import type { Platform } from "../../model/index.ts";
+import { CAPABILITY_TITLES, type Platform } from "../../model/index.ts";
+import { findUnmet } from "./capabilities.ts";
 import { freeOf } from "./generic.ts";
 import type { Needs } from "./needs.ts";
 import type { Host } from "./node-loads.ts";
 
-export type FilterName = "ready" | "resources" | "plugins" | "constraints" | "platform" | "host-ports" | "max-replicas";
+export type FilterName = "ready" | "capabilities" | "resources" | "plugins" | "constraints" | "platform" | "host-ports" | "max-replicas";
 
 interface Filter {
   readonly name: FilterName;
@@ -20,6 +21,11 @@ const FILTERS: readonly Filter[] = [
     name: "ready",
     passes: ({ available }) => available,
     explain: (count) => `${nodes(count)} not available for new tasks`,
+  },
+  {
+    name: "capabilities",
+    passes: ({ node }, { capabilities }) => findUnmet(node, capabilities) === undefined,
+    explain: (count) => `missing capability on ${nodes(count)}`,
   },
   { name: "resources", passes: hasResources, explain: (count) => `insufficient resources on ${nodes(count)}` },
   { name: "plugins", passes: hasPlugins, explain: (count) => `missing plugin on ${nodes(count)}` },
@@ -49,7 +55,9 @@ export function excludedBy(host: Host, needs: Needs): FilterName | undefined {
 
 /** All filters that leave the node out. */
 export function allExcluding(host: Host, needs: Needs): readonly FilterName[] {
-  return FILTERS.filter((filter) => !filter.passes(host, needs)).map(({ name }) => name);
+  const names = FILTERS.filter((filter) => !filter.passes(host, needs)).map(({ name }) => name);
+  // The plugins of a node are unknown while its engine is unusable.
+  return names.includes("capabilities") ? names.filter((name) => name !== "plugins") : names;
 }
 
 /** The error of a task that fits nowhere, as Swarm words it: `no suitable node (insufficient resources on 2 nodes)`. */
@@ -58,6 +66,22 @@ export function explain(excluded: Readonly<Partial<Record<FilterName, number>>>)
   if (reasons.length === 0) return "no suitable node";
   const texts = reasons.sort((a, b) => b.count - a.count).map(({ filter, count }) => filter.explain(count));
   return `no suitable node (${texts.join("; ")})`;
+}
+
+/**
+ * Returns one node's reason for lacking a capability, or `undefined` if no node is excluded for
+ * that. Prefers a node that meets the constraints, since fixing that node lets the task start.
+ */
+export function explainMissingCapability(hosts: Iterable<Host>, needs: Needs): string | undefined {
+  let fallback: string | undefined;
+  for (const { node, available } of hosts) {
+    const unmet = available ? findUnmet(node, needs.capabilities) : undefined;
+    if (unmet === undefined) continue;
+    const text = `${CAPABILITY_TITLES[unmet.capability]} are unavailable on ${node.description?.Hostname || node.id}: ${unmet.reason}`;
+    if (needs.meetsConstraints(node)) return text;
+    fallback ??= text;
+  }
+  return fallback;
 }
 
 function hasResources(host: Host, { nanoCpus, memoryBytes, generic }: Needs): boolean {

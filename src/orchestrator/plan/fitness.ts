@@ -1,8 +1,9 @@
-import type { ServiceRow, TaskReasonBy, TaskRow } from "../../model/index.ts";
+import { CAPABILITY_TITLES, driverCapability, isOnLostEngine, type NodeRow, type ServiceRow, type TaskReasonBy, type TaskRow } from "../../model/index.ts";
 import { constraintTest, type NodeTest } from "./constraint-match.ts";
 import { hasLeft } from "./left.ts";
-import type { Host, NodeLoads } from "./node-loads.ts";
+import { type Host, isPlaced, type NodeLoads } from "./node-loads.ts";
 import { hasEnough, withoutResources } from "./shrunk.ts";
+import { isWanted, mayHaveStarted } from "./states.ts";
 
 /**
  * How a task stands with its node.
@@ -10,16 +11,31 @@ import { hasEnough, withoutResources } from "./shrunk.ts";
  */
 export type Fitness =
   | { readonly kind: "good" }
-  | { readonly kind: "lost"; readonly gone: boolean }
+  | { readonly kind: "lost"; readonly gone: boolean; readonly message?: string }
   | { readonly kind: "moving"; readonly by: TaskReasonBy; readonly message: string };
 
 const GOOD: Fitness = { kind: "good" };
 const GONE: Fitness = { kind: "lost", gone: true };
 const DOWN: Fitness = { kind: "lost", gone: false };
+const ENGINE_LOST: Fitness = { kind: "lost", gone: false, message: "the Docker Engine of the node is unavailable" };
 const DRAINED: Fitness = { kind: "moving", by: "drain", message: "node is drained" };
 const LEAVING: Fitness = { kind: "moving", by: "drain", message: "node is leaving the cluster" };
 const MISPLACED: Fitness = { kind: "moving", by: "constraint", message: "assigned node no longer meets constraints" };
 const TOO_SMALL: Fitness = { kind: "moving", by: "resources", message: "assigned node no longer has the resources that it reserved" };
+
+/** Excludes pending tasks, and unstarted tasks that are still wanted: `checkDriver` moves those. */
+function mayHaveReachedEngine(task: TaskRow): boolean {
+  return isPlaced(task) && (mayHaveStarted(task) || !isWanted(task));
+}
+
+/** Moves a task that has not started if its node has lost the driver that would start it. */
+function checkDriver(task: TaskRow, { description }: NodeRow): Fitness | undefined {
+  const missing = description?.MissingCapabilities;
+  if (missing === undefined || mayHaveStarted(task) || !isPlaced(task)) return undefined;
+  const capability = driverCapability(task);
+  if (missing[capability] === undefined) return undefined;
+  return { kind: "moving", by: "scheduler", message: `${CAPABILITY_TITLES[capability]} are unavailable on the assigned node` };
+}
 
 /** Judges the tasks of one service. */
 export class FitnessTests {
@@ -41,8 +57,11 @@ export class FitnessTests {
     if (host === undefined || hasLeft(host.node)) return GONE;
     const { node } = host;
     if (node.status.state === "down") return DOWN;
+    if (isOnLostEngine(task, node) && mayHaveReachedEngine(task)) return ENGINE_LOST;
     if (node.status.state === "disconnected") return LEAVING;
     if (node.spec.Availability === "drain") return DRAINED;
+    const blocked = checkDriver(task, node);
+    if (blocked !== undefined) return blocked;
     // Swarm mode leaves the tasks of a paused node alone, whatever becomes of it.
     if (node.spec.Availability === "pause") return GOOD;
     if (this.#test(task)?.(node) === false) return MISPLACED;

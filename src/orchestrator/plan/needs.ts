@@ -1,10 +1,12 @@
 import type { GenericResource, Platform, PortConfig, TaskRow } from "../../model/index.ts";
+import { type ClusterLayout, listRequirements, type Requirement } from "./capabilities.ts";
 import { constraintTest, type NodeTest } from "./constraint-match.ts";
 import { portKey } from "./ports.ts";
 
 /** What a task asks of the node it goes to. */
 export interface Needs {
   readonly serviceId: string;
+  readonly capabilities: readonly Requirement[];
   readonly meetsConstraints: NodeTest;
   readonly platforms: readonly Platform[];
   readonly nanoCpus: number;
@@ -21,13 +23,15 @@ export interface Needs {
 /** Volume drivers that every engine has built in. */
 const BUILT_IN = new Set(["", "local"]);
 
-export function needsOf({ serviceId, spec, ports }: Pick<TaskRow, "serviceId" | "spec" | "ports">): Needs {
+export function needsOf(task: TaskRow, cluster: ClusterLayout): Needs {
+  const { serviceId, spec, ports } = task;
   const { Placement, Resources, ContainerSpec, LogDriver } = spec;
   const reserved = Resources?.Reservations;
   const volumes = (ContainerSpec?.Mounts ?? []).map(({ VolumeOptions }) => VolumeOptions?.DriverConfig?.Name ?? "");
   const log = LogDriver?.Name ?? "";
   return {
     serviceId,
+    capabilities: listRequirements(task, cluster),
     meetsConstraints: constraintTest(Placement?.Constraints),
     platforms: Placement?.Platforms ?? [],
     nanoCpus: reserved?.NanoCPUs ?? 0,

@@ -16,6 +16,10 @@ export type Given = { readonly addresses: readonly string[] } | { readonly fault
 export class Networks {
   readonly #networks = new Map<string, Network>();
 
+  get(id: string): NetworkRow | undefined {
+    return this.#networks.get(id)?.row;
+  }
+
   rows(): readonly NetworkRow[] {
     return [...this.#networks.values()].map(({ row }) => row);
   }

@@ -3,7 +3,7 @@ import { Candidates } from "./candidates.ts";
 import type { Draft } from "./draft.ts";
 import { attach } from "./endpoint.ts";
 import { failureHistory } from "./failure-history.ts";
-import { excludedBy, explain, type FilterName } from "./filters.ts";
+import { excludedBy, explain, explainMissingCapability, type FilterName } from "./filters.ts";
 import { claim } from "./generic.ts";
 import { type Needs, needsOf } from "./needs.ts";
 import type { Host } from "./node-loads.ts";
@@ -33,7 +33,7 @@ function placeGroup(draft: Draft, given: readonly TaskRow[]): void {
   const [first] = tasks;
   if (first === undefined) return;
   const { nodeLoads } = draft.planState;
-  const needs = needsOf(first);
+  const needs = needsOf(first, draft.planState);
   const fits = (host: Host): boolean => excludedBy(host, needs) === undefined;
   const failed: TaskRow[] = [];
   // Tasks of global services have their node already, and only have to fit there.
@@ -91,10 +91,12 @@ function assign(draft: Draft, task: TaskRow, { host, needs, candidates }: { read
 function explainAll(draft: Draft, tasks: readonly TaskRow[], needs: Needs): void {
   const { nodeLoads } = draft.planState;
   const anywhere = tasks.some(({ nodeId }) => nodeId === "") ? countExcluded(nodeLoads.hosts(), needs) : {};
+  const anyCause = anywhere.capabilities === undefined ? undefined : explainMissingCapability(nodeLoads.hosts(), needs);
   for (const task of tasks) {
     const own = task.nodeId === "" ? undefined : nodeLoads.host(task.nodeId);
     const excluded = task.nodeId === "" ? anywhere : countExcluded(own === undefined ? [] : [own], needs);
-    const error = explain(excluded);
+    const cause = task.nodeId === "" ? anyCause : explainMissingCapability(own === undefined ? [] : [own], needs);
+    const error = cause === undefined ? explain(excluded) : `${explain(excluded)}: ${cause}`;
     if (task.status.state === "pending" && task.status.error === error) continue;
     const { now, index } = draft.context;
     draft.put({

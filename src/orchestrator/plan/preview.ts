@@ -9,6 +9,7 @@ import { hasEnded, isRunning, isWanted } from "./states.ts";
 /** Which tasks rebalancing would move now, and which services it would leave alone. Changes nothing; stops after each piece of work. */
 export function* previewRebalancing(view: SwarmView, serviceIds: readonly string[]): Generator<void, RebalancePlan> {
   const planState = new PlanState();
+  for (const [id, network] of view.networks.entries()) planState.networks.put(id, network);
   for (const [, node] of view.nodes.entries()) planState.putNode(node);
   for (const [id, task] of view.tasks.entries()) {
     if (!hasEnded(task)) planState.putTask(id, task);

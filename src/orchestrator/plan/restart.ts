@@ -61,7 +61,9 @@ function followEnded(draft: Draft, task: TaskRow): void {
 function followMoved(draft: Draft, task: TaskRow, standing: Fitness): void {
   if (standing.kind === "good") return;
   const { by, message } = causeOf(standing);
-  if (!mayRestart(task, draft.context.now)) return draft.stop(task, { by: "policy", message: `${message}; the restart policy allows no other task` });
+  // The scheduler only takes back tasks that have not started, so placing one again is no restart.
+  if (by !== "scheduler" && !mayRestart(task, draft.context.now))
+    return draft.stop(task, { by: "policy", message: `${message}; the restart policy allows no other task` });
   if (standing.kind === "lost" && !draft.planState.canRecover) return draft.lookAgain(draft.context.now + recoveryPauseMs);
   if (!isRunning(task) || (standing.kind === "lost" && standing.gone)) draft.stop(task, { by, message });
   const startFirst = draft.service.spec.UpdateConfig?.Order === "start-first";
@@ -76,7 +78,7 @@ function followMoved(draft: Draft, task: TaskRow, standing: Fitness): void {
 
 export function causeOf(standing: Exclude<Fitness, { readonly kind: "good" }>): Pick<Fitness & { readonly kind: "moving" }, "by" | "message"> {
   if (standing.kind === "moving") return standing;
-  return { by: "node-down", message: standing.gone ? "node has left the cluster" : "node is down" };
+  return { by: "node-down", message: standing.message ?? (standing.gone ? "node has left the cluster" : "node is down") };
 }
 
 /** A slot whose last task may not be followed by another: it counts as filled until the service asks for something else. */

@@ -7,6 +7,7 @@ export function rank(state: TaskState): number {
   return RANK.get(state) ?? 0;
 }
 
+const STARTING = rank("starting");
 const RUNNING = rank("running");
 const COMPLETE = rank("complete");
 
@@ -18,6 +19,11 @@ export function isWanted(task: Pick<TaskRow, "desiredState">): boolean {
 /** Whether it is over: nothing of it runs any more, and nothing will. */
 export function hasEnded({ status }: Pick<TaskRow, "status">): boolean {
   return rank(status.state) > RUNNING;
+}
+
+/** Reports whether the node has begun to start the task. */
+export function mayHaveStarted({ status }: Pick<TaskRow, "status">): boolean {
+  return rank(status.state) >= STARTING;
 }
 
 export function isRunning({ status }: Pick<TaskRow, "status">): boolean {

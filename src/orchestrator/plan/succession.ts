@@ -50,7 +50,7 @@ function givesWay(draft: Draft, task: TaskRow, newest: TaskRow): boolean {
   const { planState } = draft;
   planState.putTask(task.id, undefined);
   const host = nodeId === "" || nodeId === task.nodeId ? planState.nodeLoads.host(task.nodeId) : undefined;
-  const fits = host !== undefined && excludedBy(host, needsOf(newest)) === undefined;
+  const fits = host !== undefined && excludedBy(host, needsOf(newest, planState)) === undefined;
   planState.putTask(task.id, task);
   return fits;
 }

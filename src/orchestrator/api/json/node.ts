@@ -1,4 +1,4 @@
-import type { NodeRow } from "../../../model/index.ts";
+import type { NodeDescription, NodeRow } from "../../../model/index.ts";
 import type { Member, OrchestratorContext } from "../../../server/index.ts";
 import { hostnameOf } from "../references.ts";
 import { filledIn, metaJson } from "./common.ts";
@@ -19,10 +19,17 @@ export function nodeJson(row: NodeRow, { tls, managers }: NodeContext): Readonly
     ...metaJson(row),
     Spec: { ...filledIn({ Name: spec.Name }), Labels: spec.Labels, Role: spec.Role, Availability: spec.Availability },
     Description:
-      description === undefined ? { Hostname: hostnameOf(row), Platform: {}, Resources: {}, Engine: {}, TLSInfo: {} } : { TLSInfo: tls, ...description },
+      description === undefined
+        ? { Hostname: hostnameOf(row), Platform: {}, Resources: {}, Engine: {}, TLSInfo: {} }
+        : { TLSInfo: tls, ...dockerDescription(description) },
     Status: filledIn({ State: status.state, Message: status.message, Addr: status.address }),
     ...managerJson(row, managers),
   };
+}
+
+/** Omits the fields that Docker's API does not have. */
+function dockerDescription({ MissingCapabilities: _missing, EngineOutage: _outage, ...description }: NodeDescription): NodeDescription {
+  return description;
 }
 
 /**

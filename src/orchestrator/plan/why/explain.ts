@@ -1,4 +1,12 @@
-import type { ExplainedTask, Explanation, NodeRow, ServiceRow, TaskRow } from "../../../model/index.ts";
+import {
+  CAPABILITY_TITLES,
+  type ExplainedTask,
+  type Explanation,
+  listMissingCapabilities,
+  type NodeRow,
+  type ServiceRow,
+  type TaskRow,
+} from "../../../model/index.ts";
 import type { SwarmView } from "../../../state/index.ts";
 import { maxExplainedTasks } from "../limits.ts";
 import { NodeLoads } from "../node-loads.ts";
@@ -25,7 +33,7 @@ export function* explain(view: SwarmView, subject: Subject): Generator<void, Exp
   const explained: ExplainedTask[] = [];
   for (const task of shown) {
     const key = `${task.serviceId} ${task.specIndex} ${task.nodeId}`;
-    if (isUnplaced(task) && !remedies.has(key)) remedies.set(key, remediesFor(task, hostsFor(task, nodeLoads)));
+    if (isUnplaced(task) && !remedies.has(key)) remedies.set(key, remediesFor(task, hostsFor(task, nodeLoads), { networks: view.networks, nodeLoads }));
     explained.push(explainTask(view, task, isUnplaced(task) ? (remedies.get(key) ?? []) : []));
     yield;
   }
@@ -50,7 +58,7 @@ function summaryOf({ kind, row }: Subject, tasks: readonly TaskRow[]): string | 
     case "service":
       return summaryOfService(row, tasks);
     case "node":
-      return summaryOfNode(row, tasks);
+      return [summaryOfNode(row, tasks), ...describeMissingCapabilities(row)].join("; ");
     case "task":
       return undefined;
   }
@@ -129,6 +137,10 @@ function summaryOfNode({ spec, status }: NodeRow, tasks: readonly TaskRow[]): st
   if (spec.Availability === "drain") return `The node is drained: its tasks move to others; ${has}`;
   if (spec.Availability === "pause") return `The node is paused: it keeps its tasks and gets no others; ${has}`;
   return `The node is ready and takes tasks; ${has}`;
+}
+
+function describeMissingCapabilities(node: NodeRow): readonly string[] {
+  return listMissingCapabilities(node).map(([name, { reason }]) => `${CAPABILITY_TITLES[name]} are unavailable (${reason})`);
 }
 
 function bySlot(a: TaskRow, b: TaskRow): number {

@@ -1,4 +1,5 @@
-import type { TaskRow } from "../../../model/index.ts";
+import { CAPABILITY_TITLES, type TaskRow } from "../../../model/index.ts";
+import { type ClusterLayout, findUnmet } from "../capabilities.ts";
 import { parseConstraint } from "../constraint.ts";
 import { constraintTest } from "../constraint-match.ts";
 import { allExcluding, type FilterName } from "../filters.ts";
@@ -17,8 +18,8 @@ interface Lack {
 }
 
 /** What would have to change for a task to fit, on the nodes that lack least. */
-export function remediesFor(task: TaskRow, hosts: Iterable<Host>): readonly string[] {
-  const needs = needsOf(task);
+export function remediesFor(task: TaskRow, hosts: Iterable<Host>, cluster: ClusterLayout): readonly string[] {
+  const needs = needsOf(task, cluster);
   const groups = new Map<string, { readonly filters: readonly FilterName[]; readonly hosts: Host[] }>();
   for (const host of hosts) {
     const filters = allExcluding(host, needs);
@@ -43,6 +44,7 @@ const REMEDIES: Readonly<Record<FilterName, (lack: Lack) => readonly string[]>> 
       ...(away.length === 0 ? [] : [`Bring ${namesOf(away)} back: ${away.length === 1 ? "it is" : "they are"} not ready`]),
     ];
   },
+  capabilities: capabilityRemedies,
   resources: resourceRemedies,
   plugins: ({ needs, names }) => [`Install the plugins it needs (${needs.plugins.join(", ")}) on ${names}`],
   constraints: ({ task, hosts }) =>
@@ -59,6 +61,20 @@ const REMEDIES: Readonly<Record<FilterName, (lack: Lack) => readonly string[]>> 
   ],
   "max-replicas": ({ needs }) => [`Allow more than ${needs.maxReplicas} of its tasks on a node, or add a node`],
 };
+
+/** Returns one remedy for each distinct reason, up to `maxNamedNodes` of them. */
+function capabilityRemedies({ needs, hosts }: Lack): readonly string[] {
+  const groups = new Map<string, { readonly title: string; readonly reason: string; readonly hosts: Host[] }>();
+  for (const host of hosts) {
+    const unmet = findUnmet(host.node, needs.capabilities);
+    if (unmet === undefined) continue;
+    const key = `${unmet.capability} ${unmet.reason}`;
+    const group = groups.get(key) ?? { title: CAPABILITY_TITLES[unmet.capability], reason: unmet.reason, hosts: [] };
+    group.hosts.push(host);
+    groups.set(key, group);
+  }
+  return [...groups.values()].slice(0, maxNamedNodes).map((group) => `Enable ${group.title} on ${namesOf(group.hosts)}: ${group.reason}`);
+}
 
 const NODE_LABEL = "node.labels.";
 

@@ -1,4 +1,4 @@
-import type { NodeRow, TaskReasonBy, TaskRow } from "../../../model/index.ts";
+import { isOnLostEngine, type NodeRow, type TaskReasonBy, type TaskRow } from "../../../model/index.ts";
 import { isUnplaced } from "../place.ts";
 import { hasEnded, isWanted } from "../states.ts";
 
@@ -9,11 +9,13 @@ export function sentenceOf(task: TaskRow, node: NodeRow | undefined, nodes: numb
   if (!isWanted(task)) {
     if (task.nodeId === "") return `Was dropped before it had a node${because(task)}`;
     if (node === undefined || node.status.state === "down") return `Is to stop on ${name}, which cannot be reached${because(task)}`;
+    if (isOnLostEngine(task, node)) return `Is to stop on ${name}, whose Docker Engine is unavailable${because(task)}`;
     return `Is stopping on ${name}${because(task)}`;
   }
   if (isUnplaced(task)) return `Waits for a node: ${task.status.error || "the next plan places it"}${because(task)}`;
   if (node === undefined) return `Was on node ${name}, which has left the cluster`;
   if (node.status.state === "down") return `Was last seen on ${name}, which is down`;
+  if (isOnLostEngine(task, node)) return `Was last seen on ${name}, whose Docker Engine is unavailable`;
   return `${progressOf(task, name)}${because(task)}${nodes === 1 ? "" : choiceOf(task)}`;
 }
 

@@ -1,0 +1,37 @@
+import { isProcessImage } from "./process-image.ts";
+import type { Capability, MissingCapability, NetworkRow, NodeRow, TaskRow } from "./rows.ts";
+
+/** The name of each capability in messages. */
+export const CAPABILITY_TITLES: Readonly<Record<Capability, string>> = {
+  containers: "containers",
+  processes: "process tasks",
+  "process-limits": "resource limits for processes",
+  "process-user": "processes of other users",
+  overlay: "overlay networks",
+  "encrypted-overlay": "encrypted overlay networks",
+};
+
+/** Lists the missing capabilities of a node, skipping those that this version does not know. */
+export function listMissingCapabilities({ description }: NodeRow): readonly (readonly [Capability, MissingCapability])[] {
+  const names = Object.keys(CAPABILITY_TITLES) as Capability[];
+  return names.flatMap((name) => {
+    const missing = description?.MissingCapabilities?.[name];
+    return missing === undefined ? [] : [[name, missing] as const];
+  });
+}
+
+/** Returns the capability of the driver that runs a task. */
+export function driverCapability({ spec }: Pick<TaskRow, "spec">): "containers" | "processes" {
+  return isProcessImage(spec.ContainerSpec?.Image ?? "") ? "processes" : "containers";
+}
+
+/** Reports whether the task is a container whose state is unknown because its engine is lost. */
+export function isOnLostEngine(task: Pick<TaskRow, "spec">, node: NodeRow | undefined): boolean {
+  return node?.description?.EngineOutage === "lost" && driverCapability(task) === "containers";
+}
+
+/** Reports whether a network was created with `--opt encrypted`. */
+export function isEncryptedNetwork({ spec }: NetworkRow): boolean {
+  const { encrypted } = spec.Options;
+  return encrypted !== undefined && !["0", "f", "false"].includes(encrypted.toLowerCase());
+}

@@ -22,6 +22,7 @@ export function debugConfig(config: RuntimeConfig, known: { readonly nodeId: str
     ...dns(config),
     ...raft(config),
     ...access(config),
+    ...tlsOverrides(new Reader(config.merged)),
     AutoConfig: { ...(AutoConfig as JsonObject), Authorizer: NO_AUTHORIZER },
     Logging: { ...(Logging as JsonObject), LogLevel: log.level === "error" ? "ERR" : log.level.toUpperCase(), Name: "" },
     Telemetry: {
@@ -46,6 +47,17 @@ function shownSettings(from: Reader): JsonObject {
     all[first] = inner === undefined ? show(from) : { ...(all[first] as JsonObject | undefined), [inner]: show(from) };
   }
   return all;
+}
+
+/** Returns the switches set under `tls.<interface>`, by the names of their top-level equivalents. */
+function tlsOverrides(from: Reader): JsonObject {
+  const keys = Object.entries({
+    VerifyIncomingHTTPS: "tls.https.verify_incoming",
+    VerifyIncomingRPC: "tls.internal_rpc.verify_incoming",
+    VerifyOutgoing: "tls.internal_rpc.verify_outgoing",
+    VerifyServerHostname: "tls.internal_rpc.verify_server_hostname",
+  });
+  return Object.fromEntries(keys.filter(([, key]) => from.has(key)).map(([name, key]) => [name, from.bool(key)]));
 }
 
 function node(config: RuntimeConfig, { nodeId, version }: { readonly nodeId: string; readonly version: string }): JsonObject {

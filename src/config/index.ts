@@ -13,4 +13,4 @@ export type * from "./runtime.ts";
 export type { Definition, Setting } from "./settings.ts";
 export { fillAddress } from "./sockaddr/template.ts";
 export { diskFiles, thisHost } from "./this-host.ts";
-export type { TlsSettings } from "./tls.ts";
+export type { InterfaceTls, TlsSettings } from "./tls.ts";

@@ -18,15 +18,8 @@ const RENAMED: readonly Renamed[] = [
   { from: "ui_config.enabled", to: "ui" },
   { from: "ui_config.dir", to: "ui_dir" },
   { from: "ui_config.content_path", to: "ui_content_path" },
-  ...["https", "defaults"].flatMap((section): Renamed[] => [
-    ...TLS_FILES.map((key) => ({ from: `tls.${section}.${key}`, to: key })),
-    { from: `tls.${section}.tls_min_version`, to: "tls_min_version", value: tlsVersion },
-  ]),
-  { from: "tls.https.verify_incoming", to: "verify_incoming_https" },
-  { from: "tls.https.verify_outgoing", to: "verify_outgoing" },
-  { from: "tls.internal_rpc.verify_incoming", to: "verify_incoming_rpc" },
-  { from: "tls.internal_rpc.verify_outgoing", to: "verify_outgoing" },
-  { from: "tls.internal_rpc.verify_server_hostname", to: "verify_server_hostname" },
+  ...TLS_FILES.map((key) => ({ from: `tls.defaults.${key}`, to: key })),
+  { from: "tls.defaults.tls_min_version", to: "tls_min_version", value: tlsVersion },
   { from: "tls.defaults.verify_incoming", to: "verify_incoming" },
   { from: "tls.defaults.verify_outgoing", to: "verify_outgoing" },
   { from: "tls.defaults.verify_server_hostname", to: "verify_server_hostname" },
@@ -47,7 +40,7 @@ const RENAMED: readonly Renamed[] = [
 ];
 
 /** Sections that this version has no key in: what is left there is told by its whole path. */
-const FOREIGN_SECTIONS = ["ui_config", "tls", "rpc"];
+const FOREIGN_SECTIONS = ["ui_config", "rpc"];
 
 /** A configuration with settings of other versions of Consul as they are spelled here, and the paths of those that have no counterpart. */
 export function inOwnSpelling(given: JsonObject): { readonly settings: JsonObject; readonly unknown: readonly string[] } {
@@ -61,7 +54,8 @@ export function inOwnSpelling(given: JsonObject): { readonly settings: JsonObjec
     if (to !== undefined && at(settings, to.split(".")) === undefined) put(settings, to.split("."), said);
   }
   for (const key of Object.keys(settings)) if (DEFINITIONS.has(key.toLowerCase())) settings[key] = withArgs(key, settings[key] ?? null);
-  const unknown = FOREIGN_SECTIONS.flatMap((name) => leaves(take(settings, [name]), name));
+  const tlsDefaults = isJsonObject(unwrapped(at(settings, ["tls"]) ?? null)) ? take(settings, ["tls", "defaults"]) : undefined;
+  const unknown = [...leaves(tlsDefaults, "tls.defaults"), ...FOREIGN_SECTIONS.flatMap((name) => leaves(take(settings, [name]), name))];
   return { settings, unknown };
 }
 

@@ -15,11 +15,11 @@ export function checkSections(from: Reader): void {
   for (const setting of SETTINGS) setting.read(from); // also of those that nothing has read yet
   for (const [service, ttl] of Object.entries(from.stringMap("dns_config.service_ttl")))
     from.durationText(`dns_config.service_ttl[${JSON.stringify(service)}]`, ttl);
-  for (const cipher of from
-    .string("tls_cipher_suites")
-    .split(",")
-    .map((name) => name.trim())) {
-    if (cipher !== "" && !CIPHERS.has(cipher)) from.errors.push(`tls_cipher_suites: invalid tls cipher suites: unsupported cipher ${JSON.stringify(cipher)}`);
+  for (const { key } of SETTINGS.filter((setting) => setting.key.endsWith("tls_cipher_suites"))) {
+    const ciphers = from.string(key).split(",");
+    for (const cipher of ciphers.map((name) => name.trim())) {
+      if (cipher !== "" && !CIPHERS.has(cipher)) from.errors.push(`${key}: invalid tls cipher suites: unsupported cipher ${JSON.stringify(cipher)}`);
+    }
   }
 }
 

@@ -2,39 +2,93 @@ import type { Reader } from "./reader.ts";
 import { type ValuesOf, valuesOf } from "./table/entry.ts";
 import { TLS } from "./table/tls.ts";
 
-/** TLS of the HTTP API and between agents. Paths are as written; empty: not given. Consul configuration docs, `cert_file` and its neighbours. */
-export interface TlsSettings extends ValuesOf<typeof TLS> {
-  readonly minVersion: "TLSv1" | "TLSv1.1" | "TLSv1.2" | "TLSv1.3";
-  /** OpenSSL's names, colons between; empty: the usual ones. */
+type TlsVersion = "TLSv1" | "TLSv1.1" | "TLSv1.2" | "TLSv1.3";
+
+/** The effective TLS settings of one interface. Paths are empty when they are not set. */
+export interface InterfaceTls {
+  readonly certFile: string;
+  readonly keyFile: string;
+  readonly caFile: string;
+  readonly caPath: string;
+  readonly verifyIncoming: boolean;
+  readonly minVersion: TlsVersion;
+  /** Colon-separated OpenSSL names, or empty for the default list. */
   readonly ciphers: string;
 }
 
-const VERSIONS: Readonly<Record<string, TlsSettings["minVersion"]>> = { tls10: "TLSv1", tls11: "TLSv1.1", tls12: "TLSv1.2", tls13: "TLSv1.3" };
+/**
+ * The agent's TLS settings. The inherited `InterfaceTls` fields are those of internal RPC, which
+ * checks also use with `enable_agent_tls_for_checks`. The HTTPS listener uses only `https`.
+ */
+export interface TlsSettings extends ValuesOf<typeof TLS>, InterfaceTls {
+  readonly https: InterfaceTls;
+  /** The minimum version before any interface overrides it. */
+  readonly defaultMinVersion: TlsVersion;
+}
 
+const VERSIONS = new Map<string, TlsVersion>([
+  ["tls10", "TLSv1"],
+  ["tls11", "TLSv1.1"],
+  ["tls12", "TLSv1.2"],
+  ["tls13", "TLSv1.3"],
+  ["tls_auto", "TLSv1.2"],
+]);
+
+/**
+ * Resolves the settings of each interface: `tls.<interface>` overrides the top-level keys, of which
+ * `tls.defaults` is an alias. Records invalid values in `from`.
+ */
 export function tlsSettings(from: Reader): TlsSettings {
-  const said = from.string("tls_min_version").toLowerCase() || "tls12";
-  const minVersion = VERSIONS[said];
-  if (minVersion === undefined) from.errors.push(`TLSMinVersion: value ${said} not supported, please specify one of [tls10, tls11, tls12, tls13]`);
   const values = valuesOf(from, TLS);
-  const verifyIncoming = from.bool("verify_incoming");
-  if (values.givesCertificates && !verifyIncoming && !values.verifyIncoming)
+  const defaultMinVersion = readMinVersion(from, "tls_min_version") ?? "TLSv1.2";
+  const rpc = resolveInterface(from, "internal_rpc", defaultMinVersion);
+  if (values.givesCertificates && !rpc.verifyIncoming)
     from.warn(
       "if auto_encrypt.allow_tls is turned on, either verify_incoming or verify_incoming_rpc should be enabled. It is necessary to turn it off during a migration to TLS, but it should definitely be turned on afterwards.",
     );
+  const verifyServerHostname = from.bool("tls.internal_rpc.verify_server_hostname", values.verifyServerHostname);
   return {
     ...values,
-    verifyClients: values.verifyClients || verifyIncoming,
-    verifyIncoming: values.verifyIncoming || verifyIncoming,
-    verifyOutgoing: values.verifyOutgoing || values.verifyServerHostname,
-    minVersion: minVersion ?? "TLSv1.2",
-    ciphers: from
-      .string("tls_cipher_suites")
+    ...rpc,
+    verifyServerHostname,
+    verifyOutgoing: from.bool("tls.internal_rpc.verify_outgoing", values.verifyOutgoing) || verifyServerHostname,
+    https: resolveInterface(from, "https", defaultMinVersion),
+    defaultMinVersion,
+  };
+}
+
+function resolveInterface(from: Reader, name: "https" | "internal_rpc", defaultMinVersion: TlsVersion): InterfaceTls {
+  const section = `tls.${name}.`;
+  const inherit = (key: string): string => from.string(section + key, from.string(key));
+  // The two CA keys are overridden together. Otherwise an inherited ca_file would hide the
+  // interface's own ca_path, and the interface would trust the wrong CA.
+  const caSection = from.has(`${section}ca_file`) || from.has(`${section}ca_path`) ? section : "";
+  // As in Consul 1.8, the top-level switches can only turn verification on.
+  const verifiesByDefault = from.bool("verify_incoming") || from.bool(name === "https" ? "verify_incoming_https" : "verify_incoming_rpc");
+  return {
+    certFile: inherit("cert_file"),
+    keyFile: inherit("key_file"),
+    caFile: from.string(`${caSection}ca_file`),
+    caPath: from.string(`${caSection}ca_path`),
+    verifyIncoming: from.bool(`${section}verify_incoming`, verifiesByDefault),
+    minVersion: readMinVersion(from, `${section}tls_min_version`) ?? defaultMinVersion,
+    ciphers: inherit("tls_cipher_suites")
       .split(",")
-      .map((name) => name.trim())
-      .filter((name) => name !== "")
+      .map((cipher) => cipher.trim())
+      .filter((cipher) => cipher !== "")
       .map(openSslName)
       .join(":"),
   };
+}
+
+/** Accepts both `tls12` and `TLSv1_2`. Returns `undefined` if the key is unset or invalid. */
+function readMinVersion(from: Reader, key: string): TlsVersion | undefined {
+  const raw = from.string(key).toLowerCase();
+  if (raw === "") return undefined;
+  const version = VERSIONS.get(raw.replace(/^tlsv1_/, "tls1"));
+  const name = key === "tls_min_version" ? "TLSMinVersion" : key;
+  if (version === undefined) from.errors.push(`${name}: value ${raw} not supported, please specify one of [tls10, tls11, tls12, tls13]`);
+  return version;
 }
 
 /** `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256` is `ECDHE-RSA-AES128-GCM-SHA256` to OpenSSL; CBC goes without saying there. */

@@ -1,5 +1,5 @@
 import { KvorumError, messageOf } from "../base/errors.ts";
-import type { RuntimeConfig } from "../config/index.ts";
+import type { InterfaceTls, RuntimeConfig } from "../config/index.ts";
 import type { Credentials, HttpsOptions } from "../http/index.ts";
 import type { Files, TlsIdentity } from "../platform/index.ts";
 
@@ -15,17 +15,17 @@ export async function secureDoor(config: RuntimeConfig, files: Files): Promise<H
  * client's tests write it), and nobody could shake hands with what listens there.
  */
 export function asksForHttps({ http, tls }: Pick<RuntimeConfig, "http" | "tls">): boolean {
-  return http.secureListen.length > 0 && (tls.certFile !== "" || tls.keyFile !== "");
+  return http.secureListen.length > 0 && (tls.https.certFile !== "" || tls.https.keyFile !== "");
 }
 
 /** Reads certificate, key and authorities. Rejects with `config`, with the key of the configuration and Consul's words where it has them. */
-export async function credentialsOf({ tls }: RuntimeConfig, files: Files): Promise<Credentials> {
+export async function credentialsOf({ tls: { https: tls, preferOurCiphers } }: RuntimeConfig, files: Files): Promise<Credentials> {
   if (tls.certFile === "" || tls.keyFile === "") throw new KvorumError("config", "ports.https needs cert_file and key_file");
   const [cert, key] = [await pem("cert_file", tls.certFile, files), await pem("key_file", tls.keyFile, files)];
   const authorities = await authoritiesOf(tls, files);
-  if (tls.verifyClients && authorities.length === 0) throw new KvorumError("config", "VerifyIncoming set, and no CA certificate provided!");
-  const { minVersion, ciphers, preferOurCiphers } = tls;
-  return { cert, key, authorities, clientsMustShow: tls.verifyClients, minVersion, ciphers, preferOurCiphers };
+  if (tls.verifyIncoming && authorities.length === 0) throw new KvorumError("config", "VerifyIncoming set, and no CA certificate provided!");
+  const { minVersion, ciphers } = tls;
+  return { cert, key, authorities, clientsMustShow: tls.verifyIncoming, minVersion, ciphers, preferOurCiphers };
 }
 
 /**
@@ -43,13 +43,13 @@ export async function checkIdentity({ tls, nodeName }: RuntimeConfig, files: Fil
 }
 
 /** `cert_file` and `key_file`; `undefined` unless both are given. Rejects with `config`. */
-export async function certificateOf({ certFile, keyFile }: RuntimeConfig["tls"], files: Files): Promise<TlsIdentity["own"]> {
+export async function certificateOf({ certFile, keyFile }: InterfaceTls, files: Files): Promise<TlsIdentity["own"]> {
   if (certFile === "" || keyFile === "") return undefined;
   return { cert: await pem("cert_file", certFile, files), key: await pem("key_file", keyFile, files) };
 }
 
 /** What `ca_file` or `ca_path` holds. Rejects with `config`. */
-export async function authoritiesOf({ caFile, caPath }: RuntimeConfig["tls"], files: Files): Promise<readonly Buffer[]> {
+export async function authoritiesOf({ caFile, caPath }: InterfaceTls, files: Files): Promise<readonly Buffer[]> {
   return caFile === "" ? authoritiesIn(caPath, files) : [await pem("ca_file", caFile, files)];
 }
 

@@ -54,7 +54,8 @@ export class Introductions {
       auto_encrypt: { tls: true },
       verify_outgoing: tls.verifyOutgoing,
       verify_server_hostname: tls.verifyServerHostname,
-      tls_min_version: `tls1${tls.minVersion.split(".")[1] ?? "0"}`,
+      // The client applies this key to HTTPS too, so it must not carry an override for RPC.
+      tls_min_version: `tls1${tls.defaultMinVersion.split(".")[1] ?? "0"}`,
       acl: this.#access(secretId),
     };
   }

@@ -12,7 +12,7 @@ describe("settings as other versions of Consul spell them", () => {
       TLS { https { cert_file = "/a.crt" } defaults { cert_file = "/b.crt" key_file = "/b.key" tls_min_version = "TLSv1_3" } }`;
     const { ui, tls, ports } = await load({ flags: { "config-file": ["c.hcl"] }, files: { "c.hcl": hcl } });
     assert.deepEqual([ui.enabled, ui.contentPath, ports.http], [true, "/look/", 1]);
-    assert.deepEqual([tls.certFile, tls.keyFile, tls.minVersion], ["/a.crt", "/b.key", "TLSv1.3"]);
+    assert.deepEqual([tls.https.certFile, tls.https.keyFile, tls.https.minVersion], ["/a.crt", "/b.key", "TLSv1.3"]);
   });
 
   it("are read (Consul before 1.0: script, recursor, statsd_addr)", async () => {
@@ -32,10 +32,10 @@ describe("settings as other versions of Consul spell them", () => {
   });
 
   it("are refused by their whole name where nothing here does the same", async () => {
-    const settings = { tls: { internal_rpc: { cert_file: "/a" } }, ui_config: { metrics_provider: "prometheus" }, ports: { grpc_tls: 8503 } };
+    const settings = { tls: { defaults: { cert: "/a" } }, ui_config: { metrics_provider: "prometheus" }, ports: { grpc_tls: 8503 } };
     await assert.rejects(server(settings), (error: Error) => {
       const keys = [...error.message.matchAll(/invalid config key (\S+)/g)].map(([, key]) => key);
-      assert.deepEqual(keys, ["ui_config.metrics_provider", "tls.internal_rpc.cert_file", "ports.grpc_tls"]);
+      assert.deepEqual(keys, ["tls.defaults.cert", "ui_config.metrics_provider", "ports.grpc_tls"]);
       return true;
     });
   });

@@ -1,4 +1,4 @@
-import { type ByteString, byteStringToUtf8 } from "../base/byte-string.ts";
+import { type ByteString, byteStringToUtf8, utf8ToByteString } from "../base/byte-string.ts";
 import { PrefixTree } from "./prefix-tree.ts";
 import type { Access, NamedResource, NamedRule, PolicyRules, WholeResource } from "./rules.ts";
 
@@ -41,7 +41,9 @@ export function authorizerOf(
   const whole: { [R in WholeResource]?: Access } = {};
   for (const policy of policies) {
     for (const rule of policy.named) {
-      tableOf(tables, rule.resource).add(rule, rule.access);
+      // Keys are looked up as UTF-8 bytes.
+      const name = rule.resource === "key" ? utf8ToByteString(rule.name) : rule.name;
+      tableOf(tables, rule.resource).add({ name, isPrefix: rule.isPrefix }, rule.access);
       if (rule.resource === "service") intentions.add(rule, rule.intentions ?? (rule.access === "deny" ? "deny" : "read"));
     }
     for (const [resource, access] of Object.entries(policy.whole) as [WholeResource, Access][]) whole[resource] = stronger(whole[resource], access);

@@ -3,4 +3,4 @@ export { authorizerFor, type Granted } from "./grants.ts";
 export { nodeIdentityRules, serviceIdentityRules } from "./identities.ts";
 export { withRefusal } from "./refusal.ts";
 export { type Access, type NamedResource, type PolicyRules, parseRules, type WholeResource } from "./rules.ts";
-export { translateRules } from "./translate.ts";
+export { legacyRulesAsPolicy, translateRules } from "./translate.ts";

@@ -47,3 +47,17 @@ function prefixed(token: HclToken): string {
   const name = token.text;
   return NAMED_RESOURCES.some((resource) => resource === name) ? `${name}_prefix` : token.raw;
 }
+
+/**
+ * Converts legacy rules (HCL or JSON), in which every name is a prefix, to an equivalent policy in
+ * JSON. Throws `KvorumError` if they cannot be parsed.
+ */
+export function legacyRulesAsPolicy(text: string): string {
+  const { named, whole } = parseRules(text);
+  const sections = NAMED_RESOURCES.map((resource) => {
+    const rules = named.filter((rule) => rule.resource === resource);
+    const blocks = rules.map(({ name, access, intentions }) => ({ [name]: { policy: access, intentions } }));
+    return [`${resource}_prefix`, blocks] as const;
+  });
+  return JSON.stringify({ ...whole, ...Object.fromEntries(sections.filter(([, blocks]) => blocks.length > 0)) });
+}

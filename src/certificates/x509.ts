@@ -3,6 +3,7 @@ import { KvorumError } from "../base/errors.ts";
 import { AUTHORITY_YEARS, BACKDATED_MS } from "./limits.ts";
 import type { Authority, AuthorityFacts, CertificateRequest, Issued, IssueRequest } from "./types.ts";
 import {
+  AuthorityKeyIdentifierExtension,
   BasicConstraintsExtension,
   ExtendedKeyUsage,
   ExtendedKeyUsageExtension,
@@ -12,7 +13,9 @@ import {
   PemConverter,
   Pkcs10CertificateRequest,
   Pkcs10CertificateRequestGenerator,
+  type PublicKey,
   SubjectAlternativeNameExtension,
+  SubjectKeyIdentifierExtension,
   X509Certificate,
   X509CertificateGenerator,
 } from "./x509-package.ts";
@@ -29,7 +32,7 @@ export async function createAuthority(name: string, now: number): Promise<Author
     notAfter: new Date(now + AUTHORITY_YEARS * YEAR_MS),
     signingAlgorithm: ALGORITHM,
     keys,
-    extensions: authorityExtensions(1),
+    extensions: [...authorityExtensions(1), await SubjectKeyIdentifierExtension.create(keys.publicKey)],
   });
   return { certificate: pemOf(certificate), key: await keyPem(keys) };
 }
@@ -45,7 +48,7 @@ export async function crossSign({ certificate, key }: Authority, other: Authorit
     signingAlgorithm: ALGORITHM,
     publicKey: await subject.publicKey.export(),
     signingKey: await signingKeyOf(key),
-    extensions: authorityExtensions(0),
+    extensions: [...authorityExtensions(0), ...(await keyIdentifiers(subject.publicKey, signer))],
   });
   return pemOf(crossed);
 }
@@ -78,6 +81,14 @@ function authorityExtensions(below: number): Extension[] {
   return [new BasicConstraintsExtension(true, below, true), new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true)];
 }
 
+/**
+ * Returns the subject and authority key identifiers (RFC 5280 §4.2.1.1-2). Both are derived from
+ * the public keys, so an issuer certificate that lacks the extension works too.
+ */
+async function keyIdentifiers(subjectKey: PublicKey | webcrypto.CryptoKey, issuer: X509Certificate): Promise<Extension[]> {
+  return [await SubjectKeyIdentifierExtension.create(subjectKey), await AuthorityKeyIdentifierExtension.create(issuer.publicKey)];
+}
+
 function signingKeyOf(key: string): Promise<webcrypto.CryptoKey> {
   return webcrypto.subtle.importKey("pkcs8", PemConverter.decodeFirst(key), ALGORITHM, false, ["sign"]);
 }
@@ -99,6 +110,7 @@ async function certify(authority: Authority, publicKey: webcrypto.CryptoKey, { s
       new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
       new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth, ExtendedKeyUsage.clientAuth]),
       new SubjectAlternativeNameExtension(addresses.map((value) => ({ type: /^[\d.]+$|:/.test(value) ? "ip" : "dns", value }))),
+      ...(await keyIdentifiers(publicKey, issuer)),
     ],
   });
   return pemOf(certificate);

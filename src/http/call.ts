@@ -12,6 +12,8 @@ export interface CallSource {
   readonly url: string;
   readonly remoteAddress: string | undefined;
   readonly remotePort: number | undefined;
+  /** Identifies the caller of privileged routes, which reject a source without it. */
+  readonly request?: IncomingMessage | undefined;
   /** By its name in small letters; empty when it is not there, of one given twice the first. */
   header(name: string): string;
   /** Has `cancel` called when the client goes before it was answered. */
@@ -80,6 +82,10 @@ export class NodeSource implements CallSource {
   constructor(request: IncomingMessage, response: ServerResponse) {
     this.#request = request;
     this.#response = response;
+  }
+
+  get request(): IncomingMessage {
+    return this.#request;
   }
 
   get method(): string {

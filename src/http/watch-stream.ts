@@ -117,6 +117,10 @@ class Followed implements CallSource {
     this.index = watched.index;
   }
 
+  get request(): CallSource["request"] {
+    return this.#options.call.source.request;
+  }
+
   header(name: string): string {
     const { call } = this.#options;
     return name === "x-consul-token" ? call.token : call.header(name);

@@ -23,6 +23,7 @@ export function serverSettings(
     failedAfterMs,
     deadAfterMs,
     introductions: config.autoConfig.authorization,
+    journalValues: config.access.journalValues,
     access: { ...accessSettings(config, files), replicationToken },
   };
 }

@@ -28,10 +28,10 @@ export function createOrchestrator(context: OrchestratorContext, options: Cluste
   let ready = false;
   /** Before that it would refuse what is right, or answer from the past. Whoever asks a server that does not lead yet is held, and asks again. */
   const onceReady =
-    <Request, Answer>(take: (request: Request) => Promise<Answer>) =>
-    async (request: Request): Promise<Answer> => {
+    <Args extends unknown[], Answer>(take: (...args: Args) => Promise<Answer>) =>
+    async (...args: Args): Promise<Answer> => {
       if (!ready) throw new KvorumError("not-leader", "The new leader is not ready yet");
-      return take(request);
+      return take(...args);
     };
   const handle = requestHandler(context, traffic);
   return {
@@ -57,7 +57,7 @@ export function createOrchestrator(context: OrchestratorContext, options: Cluste
       controllers.start(term);
     },
     // Whoever only looks has no need to wait.
-    request: onceReady((request) => (request.method === "GET" ? handle(request) : requests.run(() => handle(request)))),
+    request: onceReady((request, checkHost) => (request.method === "GET" ? handle(request, checkHost) : requests.run(() => handle(request, checkHost)))),
     // Tasks that it has not applied yet it would take for tasks that are gone, and the report for done.
     report: onceReady((report) => reports.take(report)),
     admit: onceReady((admission) => admissions.take(admission)),

@@ -28,7 +28,7 @@ export function keepJournal({ raft, journal, settings }: ServerContext, { hub, m
       isNews ||= raft.status().appliedIndex >= heldBefore;
       for (const event of events) {
         if (event.kind === "restored") journal.note({ kind: "restore" });
-        else if (event.kind === "happened" && isNews) journal.note(event.what);
+        else if (event.kind === "happened" && isNews) journal.note(settings.journalValues === false ? withoutValues(event.what) : event.what);
       }
     }),
   ];
@@ -39,10 +39,16 @@ export function keepJournal({ raft, journal, settings }: ServerContext, { hub, m
   };
 }
 
+function withoutValues(what: Happening): Happening {
+  return what.kind === "key" ? { ...what, value: undefined, before: undefined } : what;
+}
+
 /** What the token may see of the journal. Waits for news where there is none, and then a moment longer, so that a busy store makes no busy reader. */
 export async function readJournal({ journal, access, platform: { clock } }: ServerContext, request: RequestOf<"Journal.Read">): Promise<JournalPage> {
   const may = access.settings.enabled ? access.tokens.authorizer(request.options.token) : undefined;
-  const isVisible = (what: Happening): boolean => may === undefined || seesHappening(may, what);
+  // An event reveals the name of its key, unless the request already names exactly that key.
+  const keyAccess = (what: Happening): "read" | "list" => (access.settings.needsKeyList && what.kind === "key" && what.key !== request.key ? "list" : "read");
+  const isVisible = (what: Happening): boolean => may === undefined || seesHappening(may, what, keyAccess(what));
   const asked = { ...request, key: request.key };
   const until = clock.now() + Math.min(request.waitMs, maxJournalWaitMs);
   for (;;) {
@@ -70,10 +76,10 @@ function next(journal: Journal, clock: ServerContext["platform"]["clock"], withi
 type Authorizer = ReturnType<ServerContext["access"]["tokens"]["authorizer"]>;
 
 /** The rights that the same facts want where they are read otherwise. */
-export function seesHappening(may: Authorizer, what: Happening): boolean {
+export function seesHappening(may: Authorizer, what: Happening, keyAccess: "read" | "list" = "read"): boolean {
   switch (what.kind) {
     case "key":
-      return may.allows("key", what.key, "read");
+      return may.allows("key", what.key, keyAccess);
     case "check":
       return may.allows("node", what.node, "read") && (what.service === "" || may.allows("service", what.service, "read"));
     case "member":

@@ -20,7 +20,8 @@ import type { Member } from "./member.ts";
 export interface OrchestratorPort {
   /** Begins when this server leads and has applied all that was written before; what it starts ends with the scope. */
   start(term: Scope): void | Promise<void>;
-  request(request: EngineRequest): Promise<EngineResponse>;
+  /** `checkHost` is called before a write that grants host privileges, and throws to deny it. */
+  request(request: EngineRequest, checkHost?: () => void): Promise<EngineResponse>;
   report(report: NodeReport): Promise<{ readonly known: boolean }>;
   admit(admission: Admission): Promise<Admitted>;
   /** Takes output of tasks for a session. Resolves with `false` when nobody reads it any more. */

@@ -77,6 +77,8 @@ export interface ServerSettings {
   readonly access?: AccessSettings;
   /** Which agents get their settings from this cluster (`auto_config.authorization`); none when nothing is said. */
   readonly introductions?: IntroductionRules | undefined;
+  /** `journal.keep_values`. Defaults to true. */
+  readonly journalValues?: boolean;
 }
 
 /** What a server is made of. The caller owns raft and rpc, and closes them after it. */

@@ -30,6 +30,7 @@ export function configOf(number: number, changes: Partial<RuntimeConfig> = {}): 
       downPolicy: "extend-cache",
       enableKeyListPolicy: false,
       enableHostPolicy: false,
+      journalValues: true,
       tokenTtlMs: 30_000,
       persistTokens: false,
       replicatesTokens: false,

@@ -16,6 +16,10 @@ export const ACCESS = {
     formerly: "acl_enable_key_list_policy",
     shown: "ACLEnableKeyListPolicy",
   }),
+  journalValues: bool("journal.keep_values", "Servers keep recent values of keys in memory for the journal, including overwritten and deleted values.", {
+    default: true,
+    own: true,
+  }),
   enableHostPolicy: bool(
     "acl.enable_host_policy",
     "Programs on the machines of agents need the rule `host`. When this is off, a token without such a rule may run them.",

@@ -3,6 +3,7 @@ import type { EngineRequest, EngineResponse, SwarmChange } from "../../model/ind
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { SwarmView } from "../../state/index.ts";
 import { badRequest } from "./fault.ts";
+import { grantsHostPrivileges } from "./host-privileges.ts";
 import { MAX_WARNINGS } from "./limits.ts";
 import type { TaskCounts } from "./services/task-counts.ts";
 import { readBody, type Shape } from "./shapes/shape.ts";
@@ -19,6 +20,8 @@ export interface Call {
   /** All objects as of the beginning of the request. */
   readonly view: SwarmView;
   readonly request: EngineRequest;
+  /** Throws `permission-denied` unless the caller has the `host` ACL rule. Omitted: no ACLs. */
+  readonly checkHost?: (() => void) | undefined;
   readonly ports: NodePorts;
   readonly query: URLSearchParams;
   readonly taskCounts: TaskCounts;
@@ -33,8 +36,9 @@ export class StaleView extends Error {
   override readonly name = "StaleView";
 }
 
-/** Writes all of it, or throws `StaleView`. */
-export async function write({ context }: Call, ...changes: readonly SwarmChange[]): Promise<void> {
+/** Writes all changes atomically. Throws `StaleView` or `permission-denied`. */
+export async function write({ context, view, checkHost }: Call, ...changes: readonly SwarmChange[]): Promise<void> {
+  if (changes.some((change) => grantsHostPrivileges(view, change))) checkHost?.();
   const { conflicts } = await context.write(changes, { whole: true });
   if (conflicts.length > 0) throw new StaleView(conflicts.map(({ why }) => why).join());
 }

@@ -1,5 +1,5 @@
 import type { EngineRequest, EngineResponse } from "../../model/index.ts";
-import type { OrchestratorContext } from "../../server/index.ts";
+import type { OrchestratorContext, OrchestratorPort } from "../../server/index.ts";
 import { answer, type Call, type Handler, type NodePorts, StaleView } from "./call.ts";
 import { EngineFault, failure, notFound, outOfSequence } from "./fault.ts";
 import { fileHandlers } from "./files.ts";
@@ -65,11 +65,11 @@ export const HANDLERS: Readonly<Record<string, Handler>> = {
  * Answers requests of Docker's Engine API that concern the cluster. Runs on the leader, one that changes something at a time. Refusals are answers too;
  * throws what keeps the leader from writing (`not-leader`, `unavailable`).
  */
-export function requestHandler(context: OrchestratorContext, ports: NodePorts = ALL_OPEN): (request: EngineRequest) => Promise<EngineResponse> {
+export function requestHandler(context: OrchestratorContext, ports: NodePorts = ALL_OPEN): OrchestratorPort["request"] {
   const kept = { context, ports, taskCounts: new TaskCounts() };
-  return async (request) => {
+  return async (request, checkHost) => {
     try {
-      return await handled(kept, request);
+      return await handled({ ...kept, checkHost }, request);
     } catch (error) {
       if (error instanceof EngineFault) return answer(error.status, { message: error.message });
       throw error;
@@ -77,7 +77,7 @@ export function requestHandler(context: OrchestratorContext, ports: NodePorts = 
   };
 }
 
-async function handled(kept: Pick<Call, "context" | "ports" | "taskCounts">, request: EngineRequest): Promise<EngineResponse> {
+async function handled(kept: Pick<Call, "context" | "ports" | "taskCounts" | "checkHost">, request: EngineRequest): Promise<EngineResponse> {
   const { handler, id } = find(request);
   const query = new URLSearchParams(request.query);
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {

@@ -1,5 +1,5 @@
 import { withRefusal } from "../../acl/index.ts";
-import type { MethodName, RequestOf, ResponseOf } from "../../model/index.ts";
+import type { MethodName, RequestOf, ResponseOf, TxnAnswer } from "../../model/index.ts";
 import type { Indexed, StateStore, WatchSet } from "../../state/index.ts";
 import { type Gate, need, type Requester, type ValueIn } from "./gate.ts";
 import { GATES } from "./gates.ts";
@@ -33,6 +33,8 @@ export class Access {
       requester ??= this.#requester(tokenOf(request));
       enter(gate, requester, request);
       const found = read(watch, requester);
+      const rejected = rejectedTransaction(method, requester, request);
+      if (rejected !== undefined) return { ...found, value: rejected as V };
       // `V` is what the method reads: its own reader gave it.
       return gate.show === undefined ? found : { ...found, value: gate.show(requester, found.value as ValueIn<ResponseOf<M>>, request) as V };
     };
@@ -45,9 +47,8 @@ export class Access {
     if (isOpen(gate)) return run();
     const requester = this.#requester(tokenOf(request));
     enter(gate, requester, request);
-    const errors = method === "Txn.Apply" ? refusedOps(requester, (request as RequestOf<"Txn.Apply">).ops) : [];
-    // The answer of a transaction that was refused; no other method comes here.
-    if (errors.length > 0) return { results: [], errors } as unknown as ResponseOf<M>;
+    const rejected = rejectedTransaction(method, requester, request);
+    if (rejected !== undefined) return rejected as ResponseOf<M>;
     const response = await run();
     return gate.show === undefined ? response : (gate.show(requester, response as ValueIn<ResponseOf<M>>, request) as ResponseOf<M>);
   }
@@ -59,9 +60,23 @@ export class Access {
     withRefusal(may, () => need(may.allowsSnapshots));
   }
 
+  /** Throws `permission-denied` unless the token may run programs with host privileges. */
+  checkHost(token: string): void {
+    if (!this.settings.enabled) return;
+    const may = this.tokens.authorizer(token);
+    withRefusal(may, () => need(may.allowsWhole("host", "write")));
+  }
+
   #requester(token: string): Requester {
     return { may: this.tokens.authorizer(token), tokens: this.tokens, state: this.#state, needsKeyList: this.settings.needsKeyList };
   }
+}
+
+/** Returns the response to a transaction with denied operations, or `undefined` to proceed. */
+function rejectedTransaction<M extends MethodName>(method: M, requester: Requester, request: RequestOf<M>): TxnAnswer | undefined {
+  if (method !== "Txn.Apply" && method !== "Txn.Read") return undefined;
+  const errors = refusedOps(requester, (request as RequestOf<"Txn.Apply">).ops);
+  return errors.length === 0 ? undefined : { results: [], errors };
 }
 
 function enter<M extends MethodName>(gate: Gate<M>, requester: Requester, request: RequestOf<M>): void {

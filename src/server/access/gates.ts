@@ -1,7 +1,6 @@
 import { KvorumError } from "../../base/errors.ts";
 import { type EngineRequest, LOGS_EVENT, type MethodName, type PreparedQuery, REMOTE_EXEC_EVENT, USER_EVENT_PREFIX } from "../../model/index.ts";
 import { deny, type Gate, need, type Requester } from "./gate.ts";
-import { runsOnHost } from "./host-services.ts";
 import { checkDeregistration, checkRegistration } from "./registrations.ts";
 import { checkKvWrite, visibleResults } from "./transactions.ts";
 import {
@@ -88,10 +87,8 @@ export const GATES: { readonly [M in MethodName]: Gate<M> } = {
   "Acl.Login": OPEN,
   "Acl.Logout": OPEN,
   "Swarm.Request": {
-    enter({ may, state }, { request }) {
-      need(may.allowsWhole("operator", readsSwarm(request) ? "read" : "write"));
-      if (runsOnHost(request, state)) need(may.allowsWhole("host", "write"));
-    },
+    // The orchestrator checks the `host` rule once it has resolved the objects to write.
+    enter: ({ may }, { request }) => need(may.allowsWhole("operator", readsSwarm(request) ? "read" : "write")),
     show: visibleSwarm,
   },
   "Swarm.Report": { enter: (requester, { report }) => checkSwarmNode(requester, report.nodeId, "write") },

@@ -1,3 +1,4 @@
+import { legacyRulesAsPolicy } from "../../acl/index.ts";
 import { type AclPolicyRow, type AclTokenRow, MANAGEMENT_POLICY_ID, type TokenGrants } from "../../model/index.ts";
 import type { StateStore } from "../../state/index.ts";
 
@@ -13,7 +14,7 @@ export function grantsOf(state: Pick<StateStore, "acl">, token: AclTokenRow, dat
   return {
     accessorId: token.id,
     isManagement: token.legacyType === "management",
-    rules: [...(token.legacyRules === "" ? [] : [token.legacyRules]), ...policies.flatMap(rulesOf)],
+    rules: [...(token.legacyRules === "" ? [] : [legacyRulesAsPolicy(token.legacyRules)]), ...policies.flatMap(rulesOf)],
     services: all.flatMap((each) => each.serviceIdentities.filter(here).map(({ serviceName }) => serviceName)),
     nodes: all.flatMap((each) => each.nodeIdentities.filter((node) => node.datacenter === datacenter).map(({ nodeName }) => nodeName)),
     expiresAt: token.expiresAt,

@@ -1,6 +1,6 @@
 import { unreachable } from "../../base/assert.ts";
 import { KvorumError } from "../../base/errors.ts";
-import type { CatalogVerb, KvRead, KvWrite, TxnAnswer, TxnError, TxnOp, TxnResult } from "../../model/index.ts";
+import type { CatalogVerb, Check, KvRead, KvWrite, ServiceInstance, TxnAnswer, TxnError, TxnOp, TxnResult } from "../../model/index.ts";
 import { need, type Requester } from "./gate.ts";
 import { checkDeregistration } from "./registrations.ts";
 import { seesNode, seesService, visible } from "./visible.ts";
@@ -40,11 +40,10 @@ function checkOp(requester: Requester, op: TxnOp): void {
       return op.verb === "get" ? undefined : need(may.allows("node", op.node.node, "write"));
     case "service":
       if (isDelete(op.verb)) return checkDeregistration(requester, { node: op.service.node, serviceId: op.service.id, checkId: "" });
-      return op.verb === "get" ? undefined : need(may.allows("service", op.service.service, "write"));
+      return op.verb === "get" ? undefined : checkServiceWrite(requester, op.service);
     case "check":
       if (isDelete(op.verb)) return checkDeregistration(requester, { node: op.check.node, serviceId: "", checkId: op.check.checkId });
-      if (op.verb === "get") return undefined;
-      return need(op.check.serviceId === "" ? may.allows("node", op.check.node, "write") : may.allows("service", serviceNameOf(requester, op.check), "write"));
+      return op.verb === "get" ? undefined : checkCheckWrite(requester, op.check);
     case "refused":
       return undefined;
     default:
@@ -52,8 +51,25 @@ function checkOp(requester: Requester, op: TxnOp): void {
   }
 }
 
+/** Consul requires write access for `check-not-exists`, and read access for other conditions. */
 function checkKvRead({ may }: Requester, read: KvRead): void {
-  if (read.verb !== "get" && read.verb !== "get-tree") need(may.allows("key", read.key, "read"));
+  if (read.verb === "get" || read.verb === "get-tree") return;
+  need(may.allows("key", read.key, read.verb === "check-not-exists" ? "write" : "read"));
+}
+
+/** Requires write access to the new service and to the instance that it replaces. */
+function checkServiceWrite({ may, state }: Requester, instance: Pick<ServiceInstance, "node" | "id" | "service">): void {
+  const instanceId = (instance.id || instance.service).toLowerCase();
+  const replaced = state.catalog.nodeServices(instance.node).value?.services.find(({ id }) => id.toLowerCase() === instanceId);
+  for (const { service } of [instance, replaced ?? instance]) need(may.allows("service", service, "write"));
+}
+
+/** Requires write access to the owner of the new check and of the check that it replaces. */
+function checkCheckWrite(requester: Requester, check: Pick<Check, "node" | "checkId" | "serviceId" | "serviceName">): void {
+  const { may, state } = requester;
+  const replaced = state.health.node(check.node).value.find(({ checkId }) => checkId.toLowerCase() === check.checkId.toLowerCase());
+  for (const each of [check, replaced ?? check])
+    need(each.serviceId === "" ? may.allows("node", each.node, "write") : may.allows("service", serviceNameOf(requester, each), "write"));
 }
 
 function serviceNameOf({ state }: Requester, check: { readonly node: string; readonly serviceId: string; readonly serviceName: string }): string {

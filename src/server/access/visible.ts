@@ -3,7 +3,6 @@ import type {
   CatalogNode,
   Check,
   CheckedInstance,
-  EngineRequest,
   EngineResponse,
   NodeWithAll,
   PreparedQuery,
@@ -76,9 +75,15 @@ export function visibleAcl({ may }: Requester, found: AclFound): AclFound {
   return { ...found, rows: { aclTokens: aclTokens.map((token) => ({ ...token, secretId: "<hidden>" })) } };
 }
 
-/** Whoever has a join token can bring a manager into the cluster, so it takes as much to see one. */
-export function visibleSwarm({ may }: Requester, response: EngineResponse, { request }: { readonly request: EngineRequest }): EngineResponse {
+/**
+ * Hides join tokens from callers without `operator:write`. The manager token also requires
+ * `host:write`, because a manager can run any program on any node.
+ */
+export function visibleSwarm({ may }: Requester, response: EngineResponse): EngineResponse {
   const { body } = response;
-  if (request.path !== "/swarm" || typeof body !== "object" || body === null || may.allowsWhole("operator", "write")) return response;
-  return { ...response, body: { ...body, ...("JoinTokens" in body && { JoinTokens: { Worker: "<hidden>", Manager: "<hidden>" } }) } };
+  if (typeof body !== "object" || body === null || !("JoinTokens" in body)) return response;
+  const isOperator = may.allowsWhole("operator", "write");
+  if (isOperator && may.allowsWhole("host", "write")) return response;
+  const { Worker } = body.JoinTokens as { readonly Worker: string };
+  return { ...response, body: { ...body, JoinTokens: { Worker: isOperator ? Worker : "<hidden>", Manager: "<hidden>" } } };
 }

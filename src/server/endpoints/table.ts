@@ -16,6 +16,7 @@ import { deleteAcl, writeAcl } from "./acl/table.ts";
 import { deregister, register } from "./catalog.ts";
 import { updateCoordinate } from "./coordinate.ts";
 import { applyKv, applyTxn } from "./kv.ts";
+import { validAdmission, validReport } from "./node-input.ts";
 import { renewNodeToken, withAccess } from "./node-tokens.ts";
 import { addPeer, raftConfiguration, removePeer, setAutopilot, transferLeader } from "./operator.ts";
 import { fireEvent } from "./pools.ts";
@@ -75,10 +76,10 @@ export const ON_LEADER: { readonly [M in LeaderMethodName]: LeaderEndpoint<M> } 
   "Acl.Introduce": ({ context }, request) => introduce(context, request),
   "Acl.Login": ({ context }, request) => login(context, request),
   "Acl.Logout": ({ context }, request) => logout(context, request),
-  "Swarm.Request": (parts, { request }) => orchestratorOf(parts).request(request),
-  "Swarm.Report": (parts, { report }) => orchestratorOf(parts).report(report),
+  "Swarm.Request": (parts, { request, options }) => orchestratorOf(parts).request(request, () => parts.context.access.checkHost(options.token)),
+  "Swarm.Report": (parts, { report }) => orchestratorOf(parts).report(validReport(report)),
   "Swarm.Admit": async (parts, { admission }) => {
-    const admitted = await orchestratorOf(parts).admit(admission);
+    const admitted = await orchestratorOf(parts).admit(validAdmission(admission));
     return admission.secret === "" ? admitted : withAccess(parts.context, admitted);
   },
   "Swarm.RenewToken": ({ context }, request) => renewNodeToken(context, request),

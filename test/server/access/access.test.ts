@@ -79,48 +79,22 @@ describe("access control of a server", () => {
   });
 
   describe("and programs on hosts", () => {
-    const service = (container: object, more: object = {}) => ({ Name: "web", TaskTemplate: { ContainerSpec: { Image: "nginx", ...container } }, ...more });
-    const bind = service({ Mounts: [{ Type: "bind", Source: "/etc", Target: "/x" }] });
     const to = new Fixture();
     to.policy("no-host", 'operator = "write" event_prefix "" { policy = "write" } host = "deny"');
     to.policy("older", 'operator = "write" event_prefix "" { policy = "write" }');
     for (const name of ["no-host", "older"]) to.token(name, { policies: [{ id: name }] });
-    const ask = (path: string, body: unknown, { token = "no-host", query = "" } = {}) => {
-      const request = { method: "POST", path, query, version: "1.41", body, node: "", registryAuth: "" };
-      return to.access.call("Swarm.Request", { request, options: { ...WRITE, token } }, () => ({ status: 200, body: undefined }));
-    };
     const refused = { ...denied, detail: "host: write, token accessor of no-host" };
-    const volume = (options: object) => ({ Mounts: [{ Type: "volume", Source: "v", Target: "/x", VolumeOptions: { DriverConfig: { Options: options } } }] });
 
-    const onHost: readonly (readonly [what: string, spec: object])[] = [
-      ["a bind mount", bind],
-      ["a mount without a type", service({ Mounts: [{ Source: "/etc", Target: "/x" }] })],
-      ["a volume with a device", service(volume({ o: "bind", device: "/etc" }))],
-      ["an added capability", service({ CapabilityAdd: ["CAP_SYS_ADMIN"] })],
-      ["a plain process", service({ Image: "process" })],
-      ["names in another letter case", { tasktemplate: { CONTAINERSPEC: { image: "process:latest" } } }],
-    ];
-    for (const [what, spec] of onHost) {
-      it(`lets ${what} run by the rule host alone, and by older policies without one`, async () => {
-        for (const path of ["/services/create", "/services/web/update"]) {
-          await assert.rejects(ask(path, spec), refused);
-          await ask(path, spec, { token: "older" });
-        }
-      });
-    }
-
-    it("lets everybody who may change the cluster run ordinary containers", async () => {
-      await ask("/services/create", service({ CapabilityAdd: [], CapabilityDrop: ["ALL"], Mounts: [{ Type: "volume", Source: "v", Target: "/x" }] }));
-      await ask("/services/create", service(volume({ size: "1G" })));
+    it("requires the host rule unless the token's policies predate it", () => {
+      assert.throws(() => to.access.checkHost("no-host"), refused);
+      to.access.checkHost("older");
     });
 
-    it("asks the same for a return to a specification of before", async () => {
-      const row = { id: "s1", spec: service({}), previousSpec: bind, versions: [] };
-      const changes = [{ table: "services", seen: 0, put: row }] as unknown as Bodies["swarm.write"]["changes"];
-      to.apply("swarm.write", { changes, whole: true, at: 0 });
-      for (const name of ["web", "s1", "s"])
-        await assert.rejects(ask(`/services/${name}/update`, service({}), { query: "version=1&rollback=previous" }), refused);
-      await ask("/services/web/update", service({}), { query: "version=1" });
+    it("hides the manager join token from a token that is denied the host rule", async () => {
+      const request = { method: "GET", path: "/swarm", query: "", version: "1.41", body: undefined, node: "", registryAuth: "" };
+      const body = { JoinTokens: { Worker: "w", Manager: "m" } };
+      const shown = await to.access.call("Swarm.Request", { request, options: { ...WRITE, token: "no-host" } }, () => ({ status: 200, body }));
+      assert.deepEqual(shown.body, { JoinTokens: { Worker: "w", Manager: "<hidden>" } });
     });
 
     it("asks it of remote execution, not of other events", async () => {
@@ -140,6 +114,30 @@ describe("access control of a server", () => {
       assert.equal(strict.access.tokens.authorizer("all").allowsWhole("host", "write"), true);
       assert.equal(strict.access.tokens.authorizer("older").allowsWhole("host", "write"), false);
     });
+  });
+
+  for (const [syntax, rules] of [
+    ["HCL", (policy: string) => `key "r/" { policy = "${policy}" } operator = "${policy}"`],
+    ["JSON", (policy: string) => JSON.stringify({ key: { "r/": { policy } }, operator: policy })],
+  ] as const)
+    it(`matches names in legacy ${syntax} rules as prefixes`, async () => {
+      const open = new Fixture({ defaultPolicy: "allow" });
+      open.token("legacy", { legacyType: "client", legacyRules: rules("deny") });
+      assert.throws(() => open.get("r/1", "legacy"), denied);
+      assert.equal(await open.put("s/1", "legacy"), true);
+
+      const closed = new Fixture();
+      closed.token("legacy", { legacyType: "client", legacyRules: rules("write") });
+      assert.equal(await closed.put("r/1", "legacy"), true);
+      assert.equal(closed.access.tokens.authorizer("legacy").allowsWhole("operator", "write"), true);
+      await assert.rejects(closed.put("s/1", "legacy"), denied);
+    });
+
+  it("applies key rules whose names are not ASCII", () => {
+    const to = new Fixture({ defaultPolicy: "allow" });
+    to.policy("p", 'key_prefix "é/" { policy = "deny" } key "日本" { policy = "deny" }');
+    to.token("t", { policies: [{ id: "p" }] });
+    for (const name of ["é/a", "日本"]) assert.throws(() => to.get(name, "t"), denied, name);
   });
 
   it("lets a token do what its policies, and those of its roles, allow", async () => {

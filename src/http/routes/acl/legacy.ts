@@ -1,4 +1,5 @@
 import { type Authorizer, translateRules } from "../../../acl/index.ts";
+import { utf8ToByteString } from "../../../base/byte-string.ts";
 import { BadRequestError, KvorumError } from "../../../base/errors.ts";
 import { quoteJson, writeJson } from "../../../base/json.ts";
 import { type AclReplication, type AclWrite, decodeAuthorizations, decodeLegacyToken, writeLegacyToken } from "../../../model/index.ts";
@@ -168,7 +169,7 @@ function isAllowed(may: Authorizer, { resource, segment, access }: Asked): boole
     case "query":
     case "service":
     case "session":
-      return may.allows(resource, segment, access);
+      return may.allows(resource, resource === "key" ? utf8ToByteString(segment) : segment, access);
     case "intention":
       return may.allowsIntentions(segment, access === "write" ? "write" : "read");
     default:

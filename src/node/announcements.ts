@@ -29,8 +29,7 @@ export function announceLeader(lan: Gossip, raft: RaftNode): Disposable {
 
 /** Agents take a new leader for a reason to compare the whole catalog with what they have: after a restore, it is an older one. */
 export function announceRestore(lan: Gossip, raft: RaftNode, hub: StateHub): Disposable {
-  return hub.onEvents((events) => {
-    if (events.some(({ kind }) => kind === "restored") && raft.status().role === "leader" && !lan.stopped)
-      lan.fireEvent(NEW_LEADER_EVENT, Buffer.from(lan.name));
+  return hub.onReplaced(() => {
+    if (raft.status().role === "leader" && !lan.stopped) lan.fireEvent(NEW_LEADER_EVENT, Buffer.from(lan.name));
   });
 }

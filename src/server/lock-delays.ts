@@ -40,6 +40,11 @@ export class LockDelays {
     return delay !== undefined && delay.until > this.#clock.now();
   }
 
+  /** Ends all delays. */
+  clear(): void {
+    for (const delay of [...this.#byKey.values()]) this.#forget(delay);
+  }
+
   #sweep(): void {
     const now = this.#clock.now();
     for (let next = this.#heap.peek(); next !== undefined && next.until <= now; next = this.#heap.peek()) this.#forget(next);

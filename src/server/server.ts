@@ -96,7 +96,7 @@ export function createServer(options: ServerOptions): Server {
     parts,
     reads,
     forwarder,
-    snapshots: new Snapshots(context, reads, options.spoolFolder ?? "/tmp"),
+    snapshots: new Snapshots(parts, reads, options.spoolFolder ?? "/tmp"),
     executions,
   });
   rpc.serve(answers.backend(true), answers.backend(false));

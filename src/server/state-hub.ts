@@ -14,12 +14,23 @@ export class StateHub {
       onEvents: (events) => this.#tell(events),
       pause: () => new Promise((resolve) => platform.clock.soon(resolve)),
     });
+    this.onReplaced(() => this.lockDelays.clear());
   }
 
   /** Called in the turn of the commit. */
   onEvents(listener: (events: readonly StateEvent[]) => void): Disposable {
     this.#listeners.add(listener);
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
+  }
+
+  /**
+   * Calls `reset` whenever a restore or a snapshot from the leader replaces the state. In-memory
+   * data that is derived from the state must either be reset here or be keyed by `state.generation`.
+   */
+  onReplaced(reset: () => void): Disposable {
+    return this.onEvents((events) => {
+      if (events.some(({ kind }) => kind === "restored")) reset();
+    });
   }
 
   #tell(events: readonly StateEvent[]): void {

@@ -23,6 +23,9 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "catalog.sync/heeds.registered": [1, "omit"],
   "catalog.removals/restored": [1, "keep"],
 
+  // Restore
+  "restore/keep": [2, "reject"],
+
   // Cluster
 
   // Nodes

@@ -9,8 +9,9 @@ export class Staging {
   readonly id: string;
   /** As they came: a snapshot that is taken meanwhile has to hold them. */
   readonly chunks: Uint8Array[] = [];
-  readonly #tables = new Tables();
-  readonly #loader = new SnapshotLoader(this.#tables);
+  /** The rows that have been loaded so far. */
+  readonly tables = new Tables();
+  readonly #loader = new SnapshotLoader(this.tables);
   readonly #reader = new RecordReader();
 
   constructor(id: string) {
@@ -29,7 +30,7 @@ export class Staging {
   /** The new tables, and the index of the last command that is in them. */
   finish(chunks: number): { readonly tables: Tables; readonly index: number } {
     if (chunks !== this.chunks.length) throw new Refusal(`Cannot restore: there are ${this.chunks.length} pieces of ${chunks}`);
-    return refusing(() => ({ index: this.#loader.finish(this.#reader.pendingBytes).index, tables: this.#tables }));
+    return refusing(() => ({ index: this.#loader.finish(this.#reader.pendingBytes).index, tables: this.tables }));
   }
 }
 

@@ -11,6 +11,7 @@ import { restoreRowsPerTurn } from "./limits.ts";
 import { LOG_VERSION } from "./log-version.ts";
 import { DONE, Refusal, type Refused, refused } from "./outcome.ts";
 import type { Reading } from "./reading.ts";
+import { invalidatesCredentials, keepMembership } from "./restore-membership.ts";
 import type { RestoreStep } from "./restore-step.ts";
 import { recordedVersion, SnapshotLoader, type StateSnapshot, takeSnapshot } from "./snapshot.ts";
 import { RecordReader } from "./snapshot-format.ts";
@@ -84,6 +85,11 @@ export class StateStore implements Reading {
   /** The id of a restore that has begun and not ended. */
   get restoring(): string | undefined {
     return this.#staging?.id;
+  }
+
+  /** Whether the staged restore would lock out nodes if it did not keep the membership. */
+  get restoreInvalidatesCredentials(): boolean {
+    return this.#staging !== undefined && invalidatesCredentials(this.#tables, this.#staging.tables);
   }
 
   /** Index of the last command applied, 0 at first. */
@@ -204,7 +210,7 @@ export class StateStore implements Reading {
           staging.take(step.number, step.bytes);
           return DONE;
         case "commit":
-          this.#commitRestore(staging, step.chunks);
+          this.#commitRestore(staging, step);
           break;
         case "abort":
           break;
@@ -220,13 +226,14 @@ export class StateStore implements Reading {
     }
   }
 
-  #commitRestore(staging: Staging, chunks: number): void {
+  #commitRestore(staging: Staging, { chunks, keep }: RestoreStep & { readonly step: "commit" }): void {
     const { tables, index } = staging.finish(chunks);
     markRestored(tables);
     if (index >= this.#lastIndex) {
       this.#ahead += index + 1 - this.#lastIndex;
       this.#lastIndex = index + 1;
     }
+    if (keep !== undefined) keepMembership({ current: this.#tables, restored: tables, index: this.#lastIndex, callerTokenId: keep.tokenId });
     this.#replace(tables);
   }
 

@@ -9,7 +9,8 @@ import type { DataEncryption } from "../storage/index.ts";
 export function followUnlockKey({ state }: RunningNode, encryption: DataEncryption, logger: Logger): Disposable {
   const heed = (): void => {
     const { cluster } = state.swarm.view();
-    if (cluster !== undefined) reported(encryption.autolock(cluster.unlockKey, cluster.modifyIndex), logger);
+    // The row's own index would go backwards when a restore brings back an older row.
+    if (cluster !== undefined) reported(encryption.autolock(cluster.unlockKey, state.lastIndex), logger);
   };
   heed();
   return followTables(state, ["clusters"], heed);

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { Readable } from "node:stream";
 import { after, before, describe, it } from "node:test";
 import { utf8ToByteString } from "../../src/base/byte-string.ts";
 import type { RunningNode } from "../../src/node/index.ts";
@@ -29,6 +30,18 @@ describe("A server alone", () => {
     });
   const lock = async (name: string, id: string): Promise<boolean> =>
     node.backend.call("KV.Apply", { write: { verb: "lock", key: key(name), value: Buffer.from("x"), flags: 0n, session: id }, options: WRITE });
+
+  it("ends lock delays when a restore brings the lock's holder back", async () => {
+    const holder = await session({ lockDelayNs: 30_000_000_000 });
+    assert.equal(await lock("restored lock", holder), true);
+    const backup: Uint8Array[] = [];
+    for await (const chunk of (await node.backend.saveSnapshot({ options: READ })).chunks) backup.push(chunk);
+    await node.backend.call("Session.Destroy", { id: holder, options: WRITE });
+
+    await node.backend.restoreSnapshot({ options: WRITE, body: Readable.from(backup) });
+
+    assert.equal(await lock("restored lock", holder), true);
+  });
 
   it("reads what it wrote, in every consistency mode", async () => {
     assert.equal(await put("a", "1"), true);

@@ -50,7 +50,7 @@ async function save(client: Client, path: string, terminal: Terminal): Promise<n
 
 export const snapshotRestore: Command = {
   usage: "snapshot restore [options] FILE",
-  help: "Replaces the whole store with a snapshot. Everything written since is lost.",
+  help: "Replaces the store with a snapshot. Everything written since is lost. The cluster keeps its nodes, CA, join tokens and unlock key.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   async run(flags, terminal) {
     const path = onlyFile(flags);

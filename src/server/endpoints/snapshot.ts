@@ -4,8 +4,9 @@ import { KvorumError, messageOf } from "../../base/errors.ts";
 import { asIndex, asTerm } from "../../base/ids.ts";
 import type { Streams } from "../../model/index.ts";
 import type { Clock } from "../../platform/index.ts";
-import type { StateSnapshot } from "../../state/index.ts";
+import { KEEP_MEMBERSHIP_VERSION, type StateSnapshot } from "../../state/index.ts";
 import { done, propose, type ServerContext } from "../context.ts";
+import type { Duties } from "../leader/duties.ts";
 import { restoreAhead, restorePieceBytes } from "../limits.ts";
 import type { Reads } from "../reads.ts";
 import { newUuid } from "../uuid.ts";
@@ -14,11 +15,13 @@ import { checkRestorable } from "./restore-version.ts";
 /** The whole state out and in. Consul api-docs, snapshots. */
 export class Snapshots {
   readonly #context: ServerContext;
+  readonly #duties: Duties;
   readonly #reads: Reads;
   readonly #spoolFolder: string;
 
-  constructor(context: ServerContext, reads: Reads, spoolFolder: string) {
+  constructor({ context, duties }: { readonly context: ServerContext; readonly duties: Duties }, reads: Reads, spoolFolder: string) {
     this.#context = context;
+    this.#duties = duties;
     this.#reads = reads;
     this.#spoolFolder = spoolFolder;
   }
@@ -49,23 +52,26 @@ export class Snapshots {
   /**
    * Verifies the archive to its end, then brings it through the log in pieces, which every server puts together beside its
    * state and swaps in at one and the same index: nothing can be half restored, whoever fails meanwhile. Writes that come in between
-   * are overwritten. Resolves when it is the state of this server and of a quorum.
+   * are overwritten. The cluster keeps its membership (see `keepMembership`). Resolves when a
+   * quorum has the new state and the leader's duties have restarted on it.
    */
   async restore({ body, options }: Streams["Snapshot.Restore"]["request"]): Promise<void> {
     this.#context.access.checkSnapshots(options.token);
     await this.#reads.asLeader(true);
-    const { platform, logger } = this.#context;
+    const { platform, logger, access } = this.#context;
+    const tokenId = access.settings.enabled ? (access.tokens.token(options.token)?.id ?? "") : "";
     const id = newUuid(platform.random);
     await platform.files.makeFolder(this.#spoolFolder);
     await using archive = await readArchive(body, { files: platform.files, spoolPath: `${this.#spoolFolder}/restore-${id}` });
     refuseForeignState(archive.header);
     await checkRestorable(this.#context, archive);
     logger.warn("Restoring a snapshot", { id: archive.header.id, index: archive.header.index, bytes: archive.header.sizeBytes });
-    await this.#bring(id, archive.chunks());
+    await this.#bring(id, archive.chunks(), tokenId);
+    await this.#duties.started;
     logger.info("Snapshot restored", { id: archive.header.id });
   }
 
-  async #bring(id: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async #bring(id: string, chunks: AsyncIterable<Uint8Array>, tokenId: string): Promise<void> {
     try {
       done(await propose(this.#context, "restore", { step: "begin", id }));
       const under: Promise<void>[] = [];
@@ -79,13 +85,27 @@ export class Snapshots {
         if (under.length >= restoreAhead) await under.shift();
       }
       await Promise.all(under);
-      done(await propose(this.#context, "restore", { step: "commit", id, chunks: number }));
+      done(await propose(this.#context, "restore", { step: "commit", id, chunks: number, ...this.#commitOptions(tokenId) }));
     } catch (error) {
       await propose(this.#context, "restore", { step: "abort", id }).catch(() => undefined); // the next leader ends it, then
       throw error instanceof KvorumError && error.code === "not-leader"
         ? new KvorumError("leadership-lost", `Restore was interrupted: ${error.message}`)
         : error;
     }
+  }
+
+  /**
+   * Returns the fields of the commit step that keep the membership. Older servers can only replace
+   * the whole state; throws `unavailable` if that would lock out nodes.
+   */
+  #commitOptions(tokenId: string): { readonly keep?: { readonly tokenId: string } } {
+    const { logVersions, state } = this.#context;
+    if (logVersions.common >= KEEP_MEMBERSHIP_VERSION) return { keep: { tokenId } };
+    if (!state.restoreInvalidatesCredentials) return {};
+    throw new KvorumError(
+      "unavailable",
+      "Cannot restore this snapshot while a server runs an older version: nodes would lose their certificates or tokens. Upgrade or remove that server first",
+    );
   }
 }
 

@@ -6,6 +6,7 @@ import { readJournal } from "../journal.ts";
 import type { AclReplicator } from "../leader/acl-replication.ts";
 import type { Autopilot } from "../leader/autopilot.ts";
 import type { CoordinateBatch } from "../leader/coordinate-batch.ts";
+import type { Duties } from "../leader/duties.ts";
 import type { SessionTimers } from "../leader/session-ttl.ts";
 import type { OrchestratorPort } from "../orchestrator-port.ts";
 import { bootstrap } from "./acl/bootstrap.ts";
@@ -31,6 +32,7 @@ export type LeaderMethodName = MethodsBy<"leader">;
 
 export interface LeaderParts {
   readonly context: ServerContext;
+  readonly duties: Duties;
   readonly timers: SessionTimers;
   readonly autopilot: Autopilot;
   readonly coordinates: CoordinateBatch;

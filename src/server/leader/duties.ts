@@ -20,6 +20,9 @@ export class Duties implements AsyncDisposable {
   #term: Scope | undefined;
   #raftTerm = -1;
   #closed = false;
+  #started: Promise<void> = Promise.resolve();
+  /** Settles when the duties that a restart ended have released their resources. */
+  #ended: Promise<void> = Promise.resolve();
 
   constructor(context: ServerContext, duties: readonly Duty[]) {
     this.#context = context;
@@ -31,6 +34,25 @@ export class Duties implements AsyncDisposable {
   /** The scope of the term in which this server leads. */
   get term(): Scope | undefined {
     return this.#term;
+  }
+
+  /** Resolves when the duties have started, or the leadership has ended. */
+  get started(): Promise<void> {
+    return this.#started;
+  }
+
+  /**
+   * Stops all duties and starts them again, as a new leader would. This discards everything that
+   * they derived from the previous state. Does nothing on a follower.
+   */
+  restart(): void {
+    const previous = this.#term;
+    if (previous === undefined) return;
+    this.#ended = previous[Symbol.asyncDispose]().catch((error: unknown) => {
+      passBugs(error);
+      this.#context.logger.error("Leader duties did not end cleanly", { error: messageOf(error) });
+    });
+    this.#begin();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -46,15 +68,21 @@ export class Duties implements AsyncDisposable {
     if (leads && this.#term !== undefined && this.#raftTerm === term) return;
     inBackground(this.#end(), (error) => this.#context.logger.error("Leader duties did not end cleanly", { error: messageOf(error) }));
     if (!leads) return;
-    const scope = new Scope((name, error) => this.#context.logger.error("Leader duty failed", { duty: name, error: messageOf(error) }));
-    this.#term = scope;
     this.#raftTerm = term;
     this.#context.logger.info("Cluster leadership acquired");
-    scope.spawn("start", () => this.#start(scope));
+    this.#begin();
+  }
+
+  #begin(): void {
+    const scope = new Scope((name, error) => this.#context.logger.error("Leader duty failed", { duty: name, error: messageOf(error) }));
+    this.#term = scope;
+    this.#started = this.#start(scope);
+    scope.spawn("start", () => this.#started);
   }
 
   async #start(scope: Scope): Promise<void> {
     const { clock } = this.#context.platform;
+    await this.#ended;
     while (!scope.closed) {
       try {
         const began = clock.now();

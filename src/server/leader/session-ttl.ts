@@ -34,17 +34,11 @@ export class SessionTimers {
   start(term: Scope): void {
     this.#running = true;
     this.#lost = term.use(new LostTime(this.#context.platform.clock));
-    this.restart();
+    for (const session of this.#context.state.sessions.list().value) this.reset(session);
     term.defer(() => {
       this.#running = false;
       for (const id of [...this.#timers.keys()]) this.cancel(id);
     });
-  }
-
-  /** Begins anew with the sessions that there are now. */
-  restart(): void {
-    for (const id of [...this.#timers.keys()]) this.cancel(id);
-    if (this.#running) for (const session of this.#context.state.sessions.list().value) this.reset(session);
   }
 
   /** Gives the session its whole time again. Nothing happens on a server that does not lead. */

@@ -41,15 +41,13 @@ export function startDuties(context: ServerContext, { hub, rpc, members: pool, o
       case "happened":
         return; // for the journal
       case "restored":
-        timers.restart();
-        tombstones.hint(context.state.lastIndex);
-        return members.stateReplaced();
+        return; // All duties restart; see below.
       default:
         return unreachable(event);
     }
   };
   scope.use(hub.onEvents((events) => events.forEach(tell)));
-  scope.use(
+  const duties = scope.use(
     new Duties(context, [
       { name: "cluster version", start: (term) => raiseClusterVersion(context, term) },
       { name: "restores", start: () => endAbandonedRestore(context) },
@@ -65,5 +63,6 @@ export function startDuties(context: ServerContext, { hub, rpc, members: pool, o
       ...(orchestrator === undefined ? [] : [requireVersion(context, 1, { name: "orchestrator", start: (term) => orchestrator.start(term) })]),
     ]),
   );
-  return { context, timers, autopilot, coordinates, orchestrator, replicator };
+  scope.use(hub.onReplaced(() => duties.restart()));
+  return { context, duties, timers, autopilot, coordinates, orchestrator, replicator };
 }

@@ -15,6 +15,8 @@ const consul = peer("usr/bin/consul");
 const MISSING = "consul 1.8.7, to compare configuration keys and flags with (scripts/peers)";
 /** Documented, but lost in Consul by a slip of its own: two fields answer to one name there. */
 const LOST_THERE = ["advertise_addr_wan_ipv6"];
+/** Sections that Consul added after 1.8.7. */
+const ADDED_LATER = ["tls"];
 
 describe("the known keys", () => {
   it("are all known to Consul 1.8.7, apart from our own", (t) => {
@@ -25,7 +27,7 @@ describe("the known keys", () => {
       writeFileSync(path, JSON.stringify(tree(ROOT, 0)));
       const { stderr } = spawnSync(consul, ["validate", path], { encoding: "utf8" });
       const unknown = [...stderr.matchAll(/invalid config key (\S+)/g)].map((match) => match[1]);
-      assert.deepEqual(unknown.sort(), [...LOST_THERE, ...SETTINGS.filter(({ own }) => own).map(({ key }) => key)].sort());
+      assert.deepEqual(unknown.sort(), [...LOST_THERE, ...ADDED_LATER, ...SETTINGS.filter(({ own }) => own).map(({ key }) => key)].sort());
     } finally {
       removeFolder(folder);
     }

@@ -25,7 +25,7 @@ export { changesOf, heldIn, usedBy, withChanges, withDelta } from "./swarm/assig
 export type * from "./swarm/calls.ts";
 export * from "./swarm/capabilities.ts";
 export { type ExpansionContext, expandContainerSpec, expandPayload, taskName } from "./swarm/expand.ts";
-export type { ExplainedTask, Explanation, RebalancePlan } from "./swarm/explanation.ts";
+export type { ExplainedTask, Explanation, RebalancePlan, VolumeRelease } from "./swarm/explanation.ts";
 export { newSwarmId } from "./swarm/ids.ts";
 export type * from "./swarm/logs.ts";
 export { isProcessImage } from "./swarm/process-image.ts";

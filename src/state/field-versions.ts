@@ -33,6 +33,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "nodes/description.EngineOutage": [2, "keep"],
 
   // Services
+  "services/volumeBindings": [2, "keep"],
 
   // Tasks
 

@@ -26,6 +26,7 @@ export const service: Group = {
     ps: servicePs,
     tasks: alias(servicePs),
     rebalance: leaf("Move tasks to nodes with more room", async () => (await import("./service-versions.ts")).serviceRebalance),
+    release: leaf("Release a replica from the node that holds its volumes", async () => (await import("./service-release.ts")).serviceRelease),
     rm: serviceRm,
     remove: alias(serviceRm),
     rollback: leaf("Revert changes to a service's configuration", async () => (await import("./service-update.ts")).serviceRollback),

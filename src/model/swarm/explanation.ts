@@ -40,3 +40,9 @@ export interface RebalancePlan {
   /** Services whose tasks stay, and why. */
   readonly fixed: readonly { readonly service: string; readonly because: string }[];
 }
+
+/** The response of `POST /services/{id}/release`. */
+export interface VolumeRelease {
+  /** `from` and `to` are host names. `to` is empty if the scheduler chooses the node. */
+  readonly released: readonly { readonly slot: string; readonly from: string; readonly to: string }[];
+}

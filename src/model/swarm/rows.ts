@@ -120,6 +120,20 @@ export interface ServiceRow extends Row {
   readonly rebalanceAt?: number | undefined;
   /** `specIndex` of the version that may go on after its canaries. */
   readonly promotedIndex?: number;
+  /** By slot number. Entries outlive their slots, so that scaling up returns to the data. */
+  readonly volumeBindings?: Readonly<Record<string, VolumeBinding>>;
+}
+
+/** The node that holds the local volumes of a slot. */
+export interface VolumeBinding {
+  /** Empty after a release: the slot's next task may run anywhere. */
+  readonly nodeId: string;
+  /** Identifies the machine if it joins again under a new node ID. */
+  readonly agentId: string;
+  /** For messages, which must name the node even after its removal. */
+  readonly hostname: string;
+  /** The binding supersedes the placement of tasks created at or before this store index. */
+  readonly index: number;
 }
 
 export interface JobRun {

@@ -10,6 +10,7 @@ import { inspectNode, listNodes, removeNode, updateNode } from "./nodes.ts";
 import { previewRebalance, rebalance } from "./rebalance.ts";
 import { createService } from "./services/create.ts";
 import { inspectService, listServices, removeService } from "./services/read.ts";
+import { releaseSlots } from "./services/release.ts";
 import { TaskCounts } from "./services/task-counts.ts";
 import { updateService } from "./services/update.ts";
 import { listVersions, promote } from "./services/versions.ts";
@@ -55,6 +56,7 @@ export const HANDLERS: Readonly<Record<string, Handler>> = {
   "GET /networks/*": inspectNetwork,
   "DELETE /networks/*": removeNetwork,
   "POST /services/*/promote": promote,
+  "POST /services/*/release": releaseSlots,
   "GET /services/*/versions": listVersions,
   "GET /swarm/why": explainWhy,
   "GET /swarm/rebalance": previewRebalance,

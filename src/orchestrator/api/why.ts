@@ -30,7 +30,7 @@ export const explainWhy: Handler = async (call) => {
   const slices = new Slices(call.context.platform.clock);
   if (call.query.has("port")) return answer(200, await slices.through(explainedPort(call)));
   const subject = subjectOf(call);
-  const explained = await slices.through(explain(call.view, subject));
+  const explained = await slices.through(explain(call.view, subject, call.context.platform.clock.wall()));
   if (subject.kind !== "service") return answer(200, explained);
   const more = [...nextRun(call, subject.row), ...closedPorts(call, subject.row)];
   return answer(200, { ...explained, summary: [explained.summary, ...more].join("; ") });
@@ -56,7 +56,7 @@ function closedPorts({ view, ports }: Call, { endpoint }: ServiceRow): readonly 
   });
 }
 
-function explainedPort({ query, view, request, ports }: Call): Generator<void, Explanation> {
+function explainedPort({ query, view, request, ports, context }: Call): Generator<void, Explanation> {
   const name = query.get("name") ?? "";
   const text = query.get("port") ?? "";
   const port = Number(text);
@@ -65,7 +65,13 @@ function explainedPort({ query, view, request, ports }: Call): Generator<void, E
     name === "" ? rowsOf(view.services).find(({ endpoint }) => endpoint.ports.some((one) => one.PublishedPort === port)) : findService(view, name);
   if (service === undefined) throw notFound(`no service publishes port ${port}`);
   const node = view.nodes.get(request.node);
-  return explainPort(view, { service, port, node, fault: (published) => (node === undefined ? "" : ports.portFault(node.id, published)) });
+  return explainPort(view, {
+    service,
+    port,
+    node,
+    now: context.platform.clock.wall(),
+    fault: (published) => (node === undefined ? "" : ports.portFault(node.id, published)),
+  });
 }
 
 /** A whole name or id comes before the beginning of an id, a service before a task and a node: `kind=node` asks for the node of the same name. */

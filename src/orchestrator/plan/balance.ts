@@ -1,10 +1,11 @@
 import type { ServiceRow, TaskRow } from "../../model/index.ts";
 import { spreadValues } from "./candidates.ts";
 import { excludedBy } from "./filters.ts";
-import { PLACEMENT_LABEL } from "./labels.ts";
+import { PLACEMENT_LABEL, VOLUMES_LABEL, wordIn } from "./labels.ts";
 import { needsOf } from "./needs.ts";
 import type { Host } from "./node-loads.ts";
 import type { PlanState } from "./plan-state.ts";
+import { isStateful } from "./volumes.ts";
 
 /** A task that would be better off on another node. */
 export interface Move {
@@ -14,13 +15,18 @@ export interface Move {
 }
 
 /** Why the tasks of a service stay where they are, however full their nodes are; `undefined`: they can be moved. */
-export function fixedBecause({ spec }: ServiceRow): string | undefined {
+export function fixedBecause(service: ServiceRow): string | undefined {
+  const { spec } = service;
   const { Mode, Labels, TaskTemplate, UpdateConfig } = spec;
   if (Mode.Replicated === undefined) return "it is not replicated";
   if (Labels[PLACEMENT_LABEL] === "binpack") return "it fills one node after the other on purpose";
-  // Before the old task ends there are two, which whoever wants one only may not bear.
+  // A stop-first move would interrupt the only task.
   if ((Mode.Replicated.Replicas ?? 1) < 2 && UpdateConfig?.Order !== "start-first") return "it has one task, and is not updated start-first";
-  const writes = (TaskTemplate.ContainerSpec?.Mounts ?? []).some(({ Type, ReadOnly }) => (Type === "volume" || Type === "bind") && ReadOnly !== true);
+  if (isStateful(service)) return "its tasks keep data on their nodes";
+  const isCached = wordIn(spec, VOLUMES_LABEL) === "cache";
+  const writes = (TaskTemplate.ContainerSpec?.Mounts ?? []).some(
+    ({ Type, ReadOnly }) => ((Type === "volume" && !isCached) || Type === "bind") && ReadOnly !== true,
+  );
   return writes ? "its tasks keep data on their nodes" : undefined;
 }
 

@@ -1,4 +1,4 @@
-import type { ServiceRow, SwarmChange, TaskReasonBy, TaskRow } from "../../model/index.ts";
+import type { NodeRow, ServiceRow, SwarmChange, TaskReasonBy, TaskRow } from "../../model/index.ts";
 import { type Fitness, FitnessTests } from "./fitness.ts";
 import type { PlanState } from "./plan-state.ts";
 import { type ServiceTasks, type Slot, type SlotKey, slotOf } from "./service-tasks.ts";
@@ -108,6 +108,9 @@ export class Draft {
   isCurrent(task: TaskRow): boolean {
     return this.#specMatcher.has(task);
   }
+
+  /** Returns a node's row, or `undefined` if the node was removed. */
+  readonly findNode = (nodeId: string): NodeRow | undefined => this.planState.nodeLoads.host(nodeId)?.node;
 
   /** How a task stands with its node. */
   standing(task: TaskRow): Fitness {

@@ -16,6 +16,8 @@ export const TIME_ZONE_LABEL = "kvorum.schedule.timezone";
 export const OVERLAP_LABEL = "kvorum.schedule.overlap";
 /** `auto`: its tasks move to nodes with more room by themselves, as when a node joins. */
 export const REBALANCE_LABEL = "kvorum.rebalance";
+/** `cache`: the service's local volumes are disposable and do not bind its slots to nodes. */
+export const VOLUMES_LABEL = "kvorum.volumes";
 
 /** The word that a label has, however it was written; `undefined`: there is no such label. */
 export function wordIn({ Labels }: Pick<ServiceSpec, "Labels">, label: string): string | undefined {

@@ -16,8 +16,8 @@ export const lostSuccessionPauseMs = 500;
 /** While so many replacements are on their way that waits longer, up to this time after the replacement was made, milliseconds: it would double the writes. */
 export const busyRecovering = 100;
 export const maxLostSuccessionMs = 10_000;
-/** How long a replacement waits for the end of the task before it, milliseconds: a node that does not answer must not hold it for ever. Swarm's number. */
-export const maxStopWaitMs = 60_000;
+/** How long a replacement waits for a stopped task that its ready node never began to start. */
+export const UNSTARTED_STOP_WAIT_MS = 10_000;
 /** How long an update watches a new task for a failure when the service does not say, milliseconds. Swarm's number. */
 export const defaultMonitorMs = 5_000;
 /** Restarts whose times are kept to judge a policy with a window: a policy that allows more is judged by a part of its window. */

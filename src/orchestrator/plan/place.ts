@@ -9,6 +9,7 @@ import { type Needs, needsOf } from "./needs.ts";
 import type { Host } from "./node-loads.ts";
 import { hasEnded, isWanted } from "./states.ts";
 import { nodeOrder } from "./strategy.ts";
+import { type DataNode, dataNodeOf, findDataHost, listLocalVolumes } from "./volumes.ts";
 
 /** Gives a node to each task that has none. Those that ask for the same are placed together. */
 export function placeTasks(draft: Draft): void {
@@ -37,9 +38,14 @@ function placeGroup(draft: Draft, given: readonly TaskRow[]): void {
   const fits = (host: Host): boolean => excludedBy(host, needs) === undefined;
   const failed: TaskRow[] = [];
   // Tasks of global services have their node already, and only have to fit there.
-  const free = tasks.filter(({ nodeId }) => nodeId === "");
+  const free: TaskRow[] = [];
   for (const task of tasks) {
-    if (task.nodeId === "") continue;
+    if (task.nodeId === "") {
+      const dataNode = dataNodeOf(draft, task);
+      if (dataNode === undefined) free.push(task);
+      else placeBound(draft, task, dataNode, needs);
+      continue;
+    }
     const host = nodeLoads.host(task.nodeId);
     if (host !== undefined && fits(host)) assign(draft, task, { host, needs, candidates: 1 });
     else failed.push(task);
@@ -56,6 +62,24 @@ function placeGroup(draft: Draft, given: readonly TaskRow[]): void {
     }
   }
   if (failed.length > 0) explainAll(draft, failed, needs);
+}
+
+/** Assigns a task to the node that holds its slot's data, or leaves it pending. */
+function placeBound(draft: Draft, task: TaskRow, dataNode: DataNode, needs: Needs): void {
+  const host = findDataHost(dataNode, draft.planState.nodeLoads);
+  const excluded = countExcluded(host === undefined ? [] : [host], needs);
+  if (host !== undefined && Object.keys(excluded).length === 0) return assign(draft, task, { host, needs, candidates: 1 });
+  const volumes = listLocalVolumes(task.spec);
+  const subject = volumes.length === 1 ? `volume ${volumes.join()} is` : `volumes ${volumes.join(", ")} are`;
+  const binding = `${subject} on node ${dataNode.hostname}${describeOutage(host?.node)}`;
+  const cause = host?.available === true ? explainMissingCapability([host], needs) : undefined;
+  markPending(draft, task, excluded, `${explain(excluded)}: ${binding}${cause === undefined ? "" : `; ${cause}`}`);
+}
+
+function describeOutage(node: NodeRow | undefined): string {
+  if (node === undefined) return ", which was removed";
+  if (node.status.state !== "ready") return node.status.state === "down" ? ", which is down" : ", which is not ready";
+  return { active: "", drain: ", which is drained", pause: ", which is paused" }[node.spec.Availability];
 }
 
 /** A task has its addresses before it has a node. Where there are none it stays new, and says so. */
@@ -96,15 +120,18 @@ function explainAll(draft: Draft, tasks: readonly TaskRow[], needs: Needs): void
     const own = task.nodeId === "" ? undefined : nodeLoads.host(task.nodeId);
     const excluded = task.nodeId === "" ? anywhere : countExcluded(own === undefined ? [] : [own], needs);
     const cause = task.nodeId === "" ? anyCause : explainMissingCapability(own === undefined ? [] : [own], needs);
-    const error = cause === undefined ? explain(excluded) : `${explain(excluded)}: ${cause}`;
-    if (task.status.state === "pending" && task.status.error === error) continue;
-    const { now, index } = draft.context;
-    draft.put({
-      ...task,
-      status: { ...task.status, state: "pending", at: task.status.state === "pending" ? task.status.at : now, message: "pending task scheduling", error },
-      reason: { kind: "pending", at: now, index, by: task.reason?.by ?? "scheduler", message: task.reason?.message ?? "", excluded },
-    });
+    markPending(draft, task, excluded, cause === undefined ? explain(excluded) : `${explain(excluded)}: ${cause}`);
   }
+}
+
+function markPending(draft: Draft, task: TaskRow, excluded: Readonly<Record<string, number>>, error: string): void {
+  if (task.status.state === "pending" && task.status.error === error) return;
+  const { now, index } = draft.context;
+  draft.put({
+    ...task,
+    status: { ...task.status, state: "pending", at: task.status.state === "pending" ? task.status.at : now, message: "pending task scheduling", error },
+    reason: { kind: "pending", at: now, index, by: task.reason?.by ?? "scheduler", message: task.reason?.message ?? "", excluded },
+  });
 }
 
 /** How many nodes each filter leaves out. */

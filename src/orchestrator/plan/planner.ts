@@ -14,6 +14,7 @@ import { planRemoval } from "./removal.ts";
 import { planService } from "./service.ts";
 import { ServiceTasks, slotOf } from "./service-tasks.ts";
 import { hasEnded, isRunning, isWanted } from "./states.ts";
+import { needsSlotData } from "./volumes.ts";
 
 type PlannerOptions = Pick<PlanContext, "newId" | "nextRun" | "silentAgents">;
 
@@ -101,10 +102,17 @@ export class Planner {
   #matters(before: TaskRow, after: TaskRow): boolean {
     if (before.status.state === after.status.state) return false;
     if (hasEnded(after) || (after.desiredState === "ready" && after.status.state === "ready")) return true;
+    if (isRunning(after) && this.#needsBinding(after)) return true;
     if (!isRunning(after) || !this.#expectant.has(after.serviceId)) return false;
     if (!this.#patient.has(after.serviceId)) return true;
     this.#followed.add(after.serviceId);
     return false;
+  }
+
+  #needsBinding(task: TaskRow): boolean {
+    if (task.spec.ContainerSpec?.Mounts === undefined) return false;
+    const service = this.#view?.services.get(task.serviceId);
+    return service !== undefined && needsSlotData(service, task) && service.volumeBindings?.[task.slot]?.nodeId !== task.nodeId;
   }
 
   #keep(before: TaskRow | undefined, after: TaskRow | undefined): void {

@@ -6,8 +6,8 @@ import { addTask } from "./new-task.ts";
 import { isRunning, isWanted, nanosToMs } from "./states.ts";
 
 /**
- * Moves a task to where there is more room, one after the other, when a user has asked for it or the service always wants it. The new task runs before the old one
- * is stopped, and has to work for a while before the next one follows.
+ * Moves a task to where there is more room, one after the other, when a user has asked for it or the service always wants it.
+ * A move follows the service's update order. The new task has to work for a while before the next one follows.
  */
 export function planRebalancing(draft: Draft): void {
   const { service, planState, context } = draft;

@@ -4,6 +4,7 @@ import { addTask } from "./new-task.ts";
 import { isSpent } from "./restart.ts";
 import type { Slot, SlotKey } from "./service-tasks.ts";
 import { isRunning, isWanted } from "./states.ts";
+import { isStateful } from "./volumes.ts";
 
 /** Makes tasks for replicas that are missing, in the lowest free slots, and removes those that are too many. */
 export function planReplicas(draft: Draft): void {
@@ -15,21 +16,36 @@ export function planReplicas(draft: Draft): void {
   const taken = new Set(used.map(([key]) => key));
   const missing = Math.min(replicas - used.length, maxNewTasks);
   if (missing < replicas - used.length) draft.lookAgain(draft.context.now);
-  for (let slot = 1, made = 0; made < missing; slot++) {
-    if (taken.has(slot)) continue;
+  for (const slot of chooseFreeSlots(draft, taken, missing)) {
     addTask(draft, { slot, desiredState: "running", by: "scale", message: `the service asks for ${replicas} ${replicas === 1 ? "replica" : "replicas"}` });
-    made += 1;
   }
 }
 
-/** Slots in which nothing runs go first, then those on the nodes that have most of the service. */
+/** Returns the lowest free slot numbers, preferring slots that already have data on a node. */
+function chooseFreeSlots({ service }: Draft, taken: ReadonlySet<SlotKey>, count: number): readonly number[] {
+  const withData = Object.keys(service.volumeBindings ?? {}).map(Number);
+  const chosen = new Set(withData.filter((slot) => !taken.has(slot)).slice(0, count));
+  for (let slot = 1; chosen.size < count; slot++) if (!taken.has(slot)) chosen.add(slot);
+  return [...chosen];
+}
+
+/**
+ * Removes slots in which nothing runs first, then those on the nodes that have most of the service.
+ * A stateful service loses its highest slots, so that the remaining data is predictable.
+ */
 function removeSurplus(draft: Draft, used: readonly (readonly [SlotKey, Slot])[], count: number): void {
   const ranked = used.map(([key, slot]) => {
     const task = slot.find(isWanted);
     const load = task === undefined ? 0 : (draft.planState.nodeLoads.host(task.nodeId)?.tasksOf(task.serviceId) ?? 0);
-    return { slot, number: Number(key), idle: slot.some((other) => isWanted(other) && isRunning(other)) ? 0 : 1, load };
+    return {
+      slot,
+      number: Number(key),
+      idle: slot.some((other) => isWanted(other) && isRunning(other) && draft.standing(other).kind !== "lost") ? 0 : 1,
+      load,
+    };
   });
-  ranked.sort((a, b) => b.idle - a.idle || b.load - a.load || b.number - a.number);
+  const byNumberOnly = isStateful(draft.service);
+  ranked.sort((a, b) => (byNumberOnly ? 0 : b.idle - a.idle || b.load - a.load) || b.number - a.number);
   for (const { slot } of ranked.slice(0, count)) {
     for (const task of slot) draft.stop(task, { by: "scale", message: "the service asks for fewer replicas", remove: true });
   }

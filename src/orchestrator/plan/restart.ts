@@ -6,6 +6,7 @@ import { addTask } from "./new-task.ts";
 import { mayRestart, nextRestarts, restartDelayMs } from "./restart-policy.ts";
 import type { Slot } from "./service-tasks.ts";
 import { hasEnded, isRunning, isWanted } from "./states.ts";
+import { needsSlotData } from "./volumes.ts";
 
 /** Has a task follow each that is over, and each that cannot stay where it is, as far as the restart policy allows. */
 export function planRestarts(draft: Draft): void {
@@ -61,11 +62,15 @@ function followEnded(draft: Draft, task: TaskRow): void {
 function followMoved(draft: Draft, task: TaskRow, standing: Fitness): void {
   if (standing.kind === "good") return;
   const { by, message } = causeOf(standing);
+  // A bound task has nowhere else to go, so it is left running in case its node returns.
+  const awaitsNode = standing.kind === "lost" && draft.findNode(task.nodeId) !== undefined && needsSlotData(draft.service, task);
   // The scheduler only takes back tasks that have not started, so placing one again is no restart.
-  if (by !== "scheduler" && !mayRestart(task, draft.context.now))
-    return draft.stop(task, { by: "policy", message: `${message}; the restart policy allows no other task` });
+  if (by !== "scheduler" && !mayRestart(task, draft.context.now)) {
+    if (!awaitsNode) draft.stop(task, { by: "policy", message: `${message}; the restart policy allows no other task` });
+    return;
+  }
   if (standing.kind === "lost" && !draft.planState.canRecover) return draft.lookAgain(draft.context.now + recoveryPauseMs);
-  if (!isRunning(task) || (standing.kind === "lost" && standing.gone)) draft.stop(task, { by, message });
+  if (!isRunning(task) || (standing.kind === "lost" && standing.gone && !awaitsNode)) draft.stop(task, { by, message });
   const startFirst = draft.service.spec.UpdateConfig?.Order === "start-first";
   addTask(draft, {
     slot: task.slot,

@@ -54,6 +54,13 @@ export class ServiceTasks {
   }
 }
 
+/** Groups the tasks of one service by slot. */
+export function groupBySlot(tasks: readonly TaskRow[]): ReadonlyMap<SlotKey, Slot> {
+  const grouped = new ServiceTasks();
+  for (const task of tasks) grouped.put(task);
+  return grouped.slots;
+}
+
 export function slotOf({ slot, nodeId }: Pick<TaskRow, "slot" | "nodeId">): SlotKey {
   return slot === 0 ? nodeId : slot;
 }

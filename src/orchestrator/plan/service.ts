@@ -10,11 +10,13 @@ import { planRestarts } from "./restart.ts";
 import { planSchedule } from "./schedule.ts";
 import { planSuccession } from "./succession.ts";
 import { planUpdate } from "./update.ts";
+import { recordBindings } from "./volumes.ts";
 
 /** Brings the tasks of one service to what its specification asks for, as far as that can be done now. */
 export function planService(draft: Draft): void {
   const { Mode } = draft.service.spec;
   const isJob = Mode.ReplicatedJob !== undefined || Mode.GlobalJob !== undefined;
+  const hasNewBindings = recordBindings(draft);
   planEndpoint(draft);
   if (isJob) planSchedule(draft);
   planRestarts(draft);
@@ -27,5 +29,6 @@ export function planService(draft: Draft): void {
   }
   placeTasks(draft);
   planSuccession(draft);
-  reapTasks(draft);
+  // The write of a binding can conflict, so the tasks that prove it are kept until it is stored.
+  if (!hasNewBindings) reapTasks(draft);
 }

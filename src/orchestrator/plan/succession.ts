@@ -1,10 +1,11 @@
 import type { TaskRow } from "../../model/index.ts";
 import type { Draft } from "./draft.ts";
 import { excludedBy } from "./filters.ts";
-import { maxLostSuccessionMs, maxStopWaitMs } from "./limits.ts";
+import { maxLostSuccessionMs } from "./limits.ts";
+import { mayRunUntil } from "./liveness.ts";
 import { needsOf } from "./needs.ts";
 import { linesOf } from "./restart.ts";
-import type { Slot } from "./service-tasks.ts";
+import { type Slot, slotOf } from "./service-tasks.ts";
 import { hasEnded, isRunning, isWanted, rank } from "./states.ts";
 
 const PREPARED = rank("ready");
@@ -18,8 +19,9 @@ export function planSuccession(draft: Draft): void {
 }
 
 function succeed(draft: Draft, line: Slot): void {
-  const [newest, ...older] = line.filter(isWanted);
-  if (newest === undefined || hasEnded(newest)) return;
+  const [candidate, ...older] = line.filter(isWanted);
+  if (candidate === undefined || hasEnded(candidate)) return;
+  const newest = holdBack(draft, candidate);
   const works = older.find((task) => isRunning(task) && draft.isCurrent(task) && draft.standing(task).kind === "good");
   if (works !== undefined && !(isRunning(newest) && draft.isCurrent(newest)) && newest.reason?.by !== "rebalance") {
     return draft.stop(newest, { by: "restart", message: `task ${works.id} still works`, remove: !isRunning(newest) });
@@ -27,7 +29,7 @@ function succeed(draft: Draft, line: Slot): void {
   for (const task of older)
     if (givesWay(draft, task, newest) && !isPostponed(draft, task, newest))
       draft.stop(task, { by: newest.reason?.by ?? "restart", message: `task ${newest.id} takes its place` });
-  if (newest.desiredState === "ready") release(draft, newest, line);
+  if (newest.desiredState === "ready") release(draft, newest);
 }
 
 /** Replacing the tasks of lost nodes comes before telling these nodes, which hear nothing, to stop theirs. */
@@ -55,15 +57,40 @@ function givesWay(draft: Draft, task: TaskRow, newest: TaskRow): boolean {
   return fits;
 }
 
-/** Lets a prepared task start when its time has come and nothing runs in its slot any more. */
-function release(draft: Draft, task: TaskRow, line: Slot): void {
-  const { now } = draft.context;
-  let startAt = task.notBefore ?? 0;
-  for (const before of line) {
-    const other = draft.task(before);
-    if (other === undefined || other.id === task.id || hasEnded(other) || other.nodeId === "" || draft.standing(other).kind === "lost") continue;
-    startAt = Math.max(startAt, isWanted(other) ? Number.POSITIVE_INFINITY : (other.reason?.at ?? now) + maxStopWaitMs);
-  }
-  if (startAt <= now) draft.put({ ...task, desiredState: task.jobIteration === undefined ? "running" : "complete" });
+/** Lets a prepared task start once its restart delay is over and no other task blocks it. */
+function release(draft: Draft, task: TaskRow): void {
+  const startAt = Math.max(task.notBefore ?? 0, blockedUntil(draft, task));
+  if (startAt <= draft.context.now) draft.put({ ...task, desiredState: task.jobIteration === undefined ? "running" : "complete" });
   else draft.lookAgain(startAt);
+}
+
+/**
+ * Enforces stop-first for every task that has not started, whichever step created it: lowers its
+ * desired state to `ready` while another task of the slot may be running. Returns the current row.
+ */
+function holdBack(draft: Draft, task: TaskRow): TaskRow {
+  if (task.desiredState === "ready" || rank(task.status.state) > PREPARED || !isStopFirst(draft, task)) return task;
+  if (blockedUntil(draft, task) <= draft.context.now) return task;
+  const held: TaskRow = { ...task, desiredState: "ready" };
+  draft.put(held);
+  return held;
+}
+
+function isStopFirst({ service: { spec } }: Draft, task: TaskRow): boolean {
+  const config = task.reason?.by === "rollback" ? spec.RollbackConfig : spec.UpdateConfig;
+  return config?.Order !== "start-first";
+}
+
+/** Returns the time until which other tasks of its slot keep a task from starting, or 0. */
+function blockedUntil(draft: Draft, task: TaskRow): number {
+  let until = 0;
+  for (const other of draft.slot(slotOf(task))) {
+    if (other.id === task.id || hasEnded(other)) continue;
+    // Runs of a job that are both wanted overlap by request.
+    if (isWanted(other) ? other.jobIteration !== task.jobIteration : !isStopFirst(draft, task)) continue;
+    // Failover cannot wait for a lost node. Slots with local data never fail over; see volumes.ts.
+    if (other.nodeId !== task.nodeId && draft.standing(other).kind === "lost") continue;
+    until = Math.max(until, mayRunUntil(other, draft.findNode(other.nodeId)));
+  }
+  return until;
 }

@@ -3,7 +3,7 @@ import type { Draft } from "./draft.ts";
 import { defaultMonitorMs } from "./limits.ts";
 import { isSpent } from "./restart.ts";
 import { endedEarly } from "./restart-policy.ts";
-import type { Slot } from "./service-tasks.ts";
+import { type Slot, slotOf } from "./service-tasks.ts";
 import { hasEnded, isRunning, isWanted, nanosToMs } from "./states.ts";
 
 /** How far the update of a service is. Everything is read off its tasks, so that a new leader sees the same. */
@@ -64,10 +64,21 @@ function progressOf(
   const failed = earlyAt >= startedAt;
   const upAt = isRunning(task) ? (task.status.startedAt ?? task.status.at) : failed ? earlyAt : undefined;
   if (upAt === undefined) {
-    const late = task.createdAt + deadlineMs;
+    const late = slotFreeAt(draft, task) + deadlineMs;
     if (late > now) draft.lookAgain(late);
     return { failed: late <= now, busy: true, watchUntil: 0 };
   }
   if (upAt + delayMs > now) draft.lookAgain(upAt + delayMs);
   return { failed, busy: upAt + delayMs > now, watchUntil: upAt + Math.max(monitorMs, delayMs) };
+}
+
+/** Returns when a task could first start: the deadline excludes its predecessor's shutdown. */
+function slotFreeAt(draft: Draft, task: TaskRow): number {
+  let freeAt = task.createdAt;
+  for (const other of draft.slot(slotOf(task))) {
+    if (other.reason?.kind !== "stopped" || other.reason.at < task.createdAt) continue;
+    const killAt = other.reason.at + nanosToMs(other.spec.ContainerSpec?.StopGracePeriod ?? 0);
+    freeAt = Math.max(freeAt, hasEnded(other) ? Math.min(killAt, other.status.at) : killAt);
+  }
+  return freeAt;
 }

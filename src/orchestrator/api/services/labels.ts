@@ -2,7 +2,16 @@ import { DurationError, parseDurationMs } from "../../../base/duration.ts";
 import { BadRequestError } from "../../../base/errors.ts";
 import type { ServiceSpec } from "../../../model/index.ts";
 import { nextCronTime } from "../../../platform/index.ts";
-import { CANARY_LABEL, OVERLAP_LABEL, PLACEMENT_LABEL, REBALANCE_LABEL, SCHEDULE_LABEL, TIME_ZONE_LABEL, UPDATE_DEADLINE_LABEL } from "../../plan/index.ts";
+import {
+  CANARY_LABEL,
+  OVERLAP_LABEL,
+  PLACEMENT_LABEL,
+  REBALANCE_LABEL,
+  SCHEDULE_LABEL,
+  TIME_ZONE_LABEL,
+  UPDATE_DEADLINE_LABEL,
+  VOLUMES_LABEL,
+} from "../../plan/index.ts";
 import { badRequest } from "../fault.ts";
 import { isJob } from "./checks.ts";
 
@@ -19,6 +28,7 @@ const oneOf =
 const CHECKS: Readonly<Record<string, Check>> = {
   [PLACEMENT_LABEL]: oneOf("spread", "binpack"),
   [REBALANCE_LABEL]: oneOf("auto", "off"),
+  [VOLUMES_LABEL]: oneOf("data", "cache"),
   [CANARY_LABEL]: (value) => (/^\s*\d+\s*$/.test(value) ? "" : "it is a number of tasks"),
   [UPDATE_DEADLINE_LABEL]: duration,
   [SCHEDULE_LABEL]: schedule,

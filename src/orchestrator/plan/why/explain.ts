@@ -12,6 +12,7 @@ import { maxExplainedTasks } from "../limits.ts";
 import { NodeLoads } from "../node-loads.ts";
 import { isUnplaced } from "../place.ts";
 import { hasEnded, isRunning, isWanted } from "../states.ts";
+import { BoundSlots } from "./bound-slots.ts";
 import { remediesFor } from "./remedies.ts";
 import { sentenceOf } from "./sentence.ts";
 
@@ -21,7 +22,7 @@ export type Subject =
   | { readonly kind: "node"; readonly row: NodeRow };
 
 /** Says of a service, a task or a node why its tasks are where they are. Stops after each piece of work, as there may be many nodes and tasks. */
-export function* explain(view: SwarmView, subject: Subject): Generator<void, Explanation> {
+export function* explain(view: SwarmView, subject: Subject, now: number): Generator<void, Explanation> {
   const { kind, row } = subject;
   const tasks = tasksOf(view, subject);
   // Of too many, those that have no node are told first.
@@ -31,7 +32,14 @@ export function* explain(view: SwarmView, subject: Subject): Generator<void, Exp
   /** Tasks of one specification lack the same. */
   const remedies = new Map<string, readonly string[]>();
   const explained: ExplainedTask[] = [];
+  const boundSlots = new BoundSlots(view, now);
   for (const task of shown) {
+    const bound = boundSlots.remediesFor(task, nodeLoads);
+    if (bound !== undefined) {
+      explained.push(explainTask(view, task, bound));
+      yield;
+      continue;
+    }
     const key = `${task.serviceId} ${task.specIndex} ${task.nodeId}`;
     if (isUnplaced(task) && !remedies.has(key)) remedies.set(key, remediesFor(task, hostsFor(task, nodeLoads), { networks: view.networks, nodeLoads }));
     explained.push(explainTask(view, task, isUnplaced(task) ? (remedies.get(key) ?? []) : []));

@@ -13,6 +13,8 @@ export interface PortQuestion {
   readonly port: number;
   /** Where a client asks; `undefined`: on any node. */
   readonly node: NodeRow | undefined;
+  /** Milliseconds since 1970. */
+  readonly now: number;
   /** Why a published port is closed on that node, such as `8080/tcp`; empty: it is open. */
   fault(port: string): string;
 }
@@ -20,7 +22,7 @@ export interface PortQuestion {
 /** Says where a connection to a port of a service goes, and why not. Stops after each piece of work. */
 export function* explainPort(view: SwarmView, question: PortQuestion): Generator<void, Explanation> {
   const { service, port: asked } = question;
-  const { name, id, tasks, omitted } = yield* explain(view, { kind: "service", row: service });
+  const { name, id, tasks, omitted } = yield* explain(view, { kind: "service", row: service }, question.now);
   const about = { kind: "port", id, name: `${name}:${asked}` } as const;
   const port = portOf(service, asked);
   if (port === undefined) return { ...about, summary: unpublished(view, service), tasks: [], omitted: 0 };

@@ -1,0 +1,28 @@
+import { isJsonObject } from "../../base/json.ts";
+import type { DockerCommand } from "./command.ts";
+import { listIn, textIn } from "./json.ts";
+
+export const serviceRelease: DockerCommand = {
+  usage: "service release [OPTIONS] SERVICE[.SLOT]",
+  help: `Release a replica from the node that holds its local volumes
+
+The replica starts on another node. Its data is not copied. If the old node is only unreachable,
+the old task keeps running there until the node reconnects.
+
+    $ kvorum service release db                   every replica that waits for its node
+    $ kvorum service release db.2                 one replica
+    $ kvorum service release --node node-3 db.2   after copying the data to node-3`,
+  flags: [{ name: "node", kind: "string", value: "node", help: "Bind the replica to this node instead of letting the scheduler choose" }],
+  least: 1,
+  most: 1,
+  async run({ args: [name = ""], api, flags, terminal }) {
+    const [, service = name, slot] = /^(.+)\.(\d+)$/.exec(name) ?? [];
+    const query = { ...(slot === undefined ? {} : { slot }), ...(flags.has("node") ? { node: flags.string("node") } : {}) };
+    const result = await api.ask("POST", `/services/${encodeURIComponent(service)}/release`, { query });
+    for (const entry of listIn(result, "released").filter(isJsonObject)) {
+      const [slotName, from, to] = [textIn(entry, "slot"), textIn(entry, "from"), textIn(entry, "to")];
+      terminal.print(to === "" ? `${slotName} released from ${from}` : `${slotName} bound to ${to}`);
+    }
+    return 0;
+  },
+};

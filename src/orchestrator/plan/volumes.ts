@@ -1,0 +1,106 @@
+import type { Mount, NodeRow, ServiceRow, TaskRow, TaskSpec, VolumeBinding } from "../../model/index.ts";
+import type { Draft } from "./draft.ts";
+import { VOLUMES_LABEL, wordIn } from "./labels.ts";
+import { hasStarted, mayRunUntil } from "./liveness.ts";
+import type { Host, NodeLoads } from "./node-loads.ts";
+import type { Slot } from "./service-tasks.ts";
+import { isWanted } from "./states.ts";
+
+/** File system types with which the `local` driver stores no data on the node. */
+const NON_LOCAL_TYPE = /^(nfs4?|cifs|smb3|smbfs|ceph|glusterfs|lustre|tmpfs|ramfs)$/;
+/** A template that gives every task a new volume. */
+const PER_TASK_NAME = /\{\{[^}]*\.Task\.(ID|Name)\b/;
+
+export type NodeLookup = (nodeId: string) => NodeRow | undefined;
+
+/** The node that holds the data of a slot. */
+export type DataNode = Pick<VolumeBinding, "nodeId" | "agentId" | "hostname">;
+
+/** Returns the names of the volumes whose data stays on the node when a task ends. */
+export function listLocalVolumes({ ContainerSpec }: TaskSpec): readonly string[] {
+  return (ContainerSpec?.Mounts ?? []).filter(isLocalVolume).map(({ Source = "" }) => Source);
+}
+
+function isLocalVolume({ Type, Source = "", VolumeOptions }: Mount): boolean {
+  if (Type !== "volume" || Source === "" || PER_TASK_NAME.test(Source)) return false;
+  const { Name = "", Options = {} } = VolumeOptions?.DriverConfig ?? {};
+  return (Name === "" || Name === "local") && !NON_LOCAL_TYPE.test(Options["type"] ?? "");
+}
+
+/** Reports whether a task must run on the node that holds its slot's data. */
+export function needsSlotData(service: ServiceRow, task: Pick<TaskRow, "slot" | "spec">): boolean {
+  // The slot of a global task is its node.
+  if (task.slot === 0 || task.spec.ContainerSpec?.Mounts === undefined) return false;
+  return wordIn(service.spec, VOLUMES_LABEL) !== "cache" && listLocalVolumes(task.spec).length > 0;
+}
+
+/** Reports whether the tasks that a service creates now are bound to nodes. */
+export function isStateful(service: ServiceRow): boolean {
+  return needsSlotData(service, { slot: 1, spec: service.spec.TaskTemplate });
+}
+
+/**
+ * Returns the binding that a slot should have. Tasks override the stored binding, because a leader
+ * of an earlier version places tasks without reading or writing it.
+ */
+function deriveBinding(service: ServiceRow, number: number, slot: Slot, findNode: NodeLookup): VolumeBinding | undefined {
+  const stored = service.volumeBindings?.[number];
+  const started = slot.filter((task) => hasStarted(task) && listLocalVolumes(task.spec).length > 0);
+  const writer = started.find(isWanted) ?? started.find(({ createIndex }) => createIndex > (stored?.index ?? 0));
+  if (writer === undefined || writer.nodeId === stored?.nodeId) return stored;
+  const index = Math.max(stored?.index ?? 0, ...started.map(({ createIndex }) => createIndex));
+  return { ...describeNode(writer.nodeId, findNode(writer.nodeId)), index };
+}
+
+export function describeNode(nodeId: string, node: NodeRow | undefined): DataNode {
+  return { nodeId, agentId: node?.agentId ?? "", hostname: node?.description?.Hostname || node?.agentName || nodeId };
+}
+
+/**
+ * Returns the node to which a slot is bound, or `undefined` if its tasks may run anywhere. A first
+ * task that may have started unnoticed binds the slot until its fate is known.
+ */
+export function findDataNode(
+  service: ServiceRow,
+  number: number,
+  slot: Slot,
+  context: { readonly findNode: NodeLookup; readonly now: number },
+): DataNode | undefined {
+  const { findNode, now } = context;
+  const binding = deriveBinding(service, number, slot, findNode);
+  if (binding !== undefined && binding.nodeId !== "") return binding;
+  const first = slot.find((task) => {
+    const isReleased = task.createIndex <= (binding?.index ?? 0);
+    return !isReleased && needsSlotData(service, task) && mayRunUntil(task, findNode(task.nodeId)) > now;
+  });
+  return first && describeNode(first.nodeId, findNode(first.nodeId));
+}
+
+/** Returns the node to which a task of the draft is restricted, if any. */
+export function dataNodeOf(draft: Draft, task: TaskRow): DataNode | undefined {
+  if (!needsSlotData(draft.service, task)) return undefined;
+  return findDataNode(draft.service, task.slot, draft.slot(task.slot), { findNode: draft.findNode, now: draft.context.now });
+}
+
+/** Finds a data node in the cluster. An agent that left and joined again has a new node ID. */
+export function findDataHost({ nodeId, agentId }: DataNode, nodeLoads: NodeLoads): Host | undefined {
+  return nodeLoads.host(nodeId) ?? [...nodeLoads.hosts()].find(({ node }) => node.agentId === agentId);
+}
+
+/**
+ * Stores the binding of each slot that has started a task with a local volume, so that it outlives
+ * the slot's tasks. Returns whether any binding changed.
+ */
+export function recordBindings(draft: Draft): boolean {
+  const { service } = draft;
+  const hasMounts = (task: TaskRow): boolean => task.spec.ContainerSpec?.Mounts !== undefined;
+  const changed: Record<string, VolumeBinding> = {};
+  for (const [key, slot] of isStateful(service) ? draft.slots() : draft.openSlots()) {
+    if (typeof key !== "number" || !slot.some((task) => hasMounts(task) && needsSlotData(service, task))) continue;
+    const binding = deriveBinding(service, key, slot, draft.findNode);
+    if (binding !== undefined && binding !== service.volumeBindings?.[key]) changed[key] = binding;
+  }
+  if (Object.keys(changed).length === 0) return false;
+  draft.changeService({ volumeBindings: { ...service.volumeBindings, ...changed } });
+  return true;
+}

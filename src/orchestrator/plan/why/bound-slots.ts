@@ -1,0 +1,43 @@
+import type { TaskRow } from "../../../model/index.ts";
+import type { SwarmView } from "../../../state/index.ts";
+import { isOnLostNode } from "../liveness.ts";
+import type { NodeLoads } from "../node-loads.ts";
+import { isUnplaced } from "../place.ts";
+import { groupBySlot, type Slot, type SlotKey } from "../service-tasks.ts";
+import { hasEnded, isWanted } from "../states.ts";
+import { findDataHost, findDataNode, needsSlotData } from "../volumes.ts";
+import { remediesFor } from "./remedies.ts";
+
+/** Explains tasks that wait for the node that holds their slot's volumes. */
+export class BoundSlots {
+  readonly #view: SwarmView;
+  readonly #now: number;
+  readonly #slotsByService = new Map<string, ReadonlyMap<SlotKey, Slot>>();
+
+  constructor(view: SwarmView, now: number) {
+    this.#view = view;
+    this.#now = now;
+  }
+
+  /** Returns how to unblock a task, or `undefined` if it is not waiting for a bound node. */
+  remediesFor(task: TaskRow, nodeLoads: NodeLoads): readonly string[] | undefined {
+    const { services, nodes, networks } = this.#view;
+    const service = services.get(task.serviceId);
+    if (service === undefined || !isWanted(task) || hasEnded(task) || !needsSlotData(service, task)) return undefined;
+    if (!isUnplaced(task) && !isOnLostNode(task, nodes.get(task.nodeId))) return undefined;
+    const slot = this.#slotOf(task);
+    const dataNode = findDataNode(service, task.slot, slot, { findNode: (id) => nodes.get(id), now: this.#now });
+    if (dataNode === undefined) return undefined;
+    const command = `kvorum service release ${service.spec.Name}.${task.slot}`;
+    const release = `To start it on another node, without the data on ${dataNode.hostname}, run: ${command}`;
+    if (!isUnplaced(task)) return [release];
+    const host = findDataHost(dataNode, nodeLoads);
+    return host === undefined ? [release] : [...remediesFor(task, [host], { networks, nodeLoads }), release];
+  }
+
+  #slotOf({ serviceId, slot }: TaskRow): Slot {
+    const slots = this.#slotsByService.get(serviceId) ?? groupBySlot(this.#view.tasksOfService(serviceId));
+    this.#slotsByService.set(serviceId, slots);
+    return slots.get(slot) ?? [];
+  }
+}

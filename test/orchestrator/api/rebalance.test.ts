@@ -23,8 +23,8 @@ function perNode(swarm: ApiSwarm, service = "web"): readonly number[] {
 }
 
 describe("rebalancing", () => {
-  it("shows first what it would move, then moves it one by one without ever having fewer tasks", async () => {
-    await using swarm = await lopsided();
+  it("shows first what it would move, then moves it one by one without a gap if the order is start-first", async () => {
+    await using swarm = await lopsided({ UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: "start-first" } });
     const plan = (await swarm.got("GET /swarm/rebalance")) as unknown as RebalancePlan;
     assert.deepEqual(plan.moves.flatMap(({ from, to }) => [from, to]).sort(), ["n1", "n1", "n2", "n2", "n3", "n3", "n4", "n4"]);
     assert.deepEqual(perNode(swarm), [4, 4, 0, 0]);

@@ -1,0 +1,32 @@
+import { after, describe, it } from "node:test";
+import { Agents } from "./consul/agents.ts";
+import { ScenarioRunner } from "./consul/runner.ts";
+import { getProfile, type Scenario } from "./consul/scenario.ts";
+import { assertMatchesRecording, loadScenarios, type ScenarioFile } from "./replay/suite.ts";
+
+const groups = new Map<string, ScenarioFile<Scenario>[]>();
+for (const file of await loadScenarios<Scenario>("consul")) {
+  const key = file.definition.fresh ? file.id : JSON.stringify(getProfile(file.definition));
+  groups.set(key, [...(groups.get(key) ?? []), file]);
+}
+
+// The scenarios of a group share their agents and run one after the other. They mostly wait.
+describe("recorded responses of Consul 1.8.7", { concurrency: 2 }, () => {
+  for (const files of groups.values()) {
+    describe(`on the agents of ${files[0]?.id}`, { concurrency: 1 }, () => {
+      let agents: Agents | undefined;
+      after(() => agents?.stop());
+
+      for (const file of files) {
+        it(`${file.id}: ${file.definition.title}`, async () => {
+          if (!agents?.running) {
+            await agents?.stop();
+            agents = new Agents(getProfile(file.definition));
+            await agents.start();
+          }
+          assertMatchesRecording(file, await new ScenarioRunner(file, agents).run());
+        });
+      }
+    });
+  }
+});

@@ -1,0 +1,21 @@
+export default {
+  title: "KV: delete, recurse, cas",
+  setup: ["t/a", "t/b", "t/c/d", "tt", "u"].map((k) => ({ do: `PUT /v1/kv/\${p}/${k}`, body: k })),
+  steps: [
+    { do: "GET /v1/kv/${p}/u", capture: { m: "body[0].ModifyIndex" } },
+    { do: "DELETE /v1/kv/${p}/u?cas=${m-1}", note: "stale index" },
+    { do: "DELETE /v1/kv/${p}/u?cas=${m+1}" },
+    { do: "DELETE /v1/kv/${p}/u?cas=0", note: "0 never deletes" },
+    { do: "GET /v1/kv/${p}/u?keys" },
+    { do: "DELETE /v1/kv/${p}/u?cas=${m}" },
+    { do: "DELETE /v1/kv/${p}/u?cas=${m}", note: "not there any more: true" },
+    { do: "GET /v1/kv/${p}/u" },
+    { do: "DELETE /v1/kv/${p}/tt?cas=x" },
+    { do: "DELETE /v1/kv/${p}/tt?recurse&cas=5", note: "recurse and cas exclude each other" },
+    { do: "DELETE /v1/kv/${p}/t/?recurse" },
+    { do: "GET /v1/kv/${p}/t?keys", note: "tt survives" },
+    { do: "DELETE /v1/kv/${p}/nothing/here?recurse" },
+    { do: "DELETE /v1/kv/${p}/t?recurse", note: "prefix delete takes tt" },
+    { do: "GET /v1/kv/${p}/?recurse" },
+  ],
+};

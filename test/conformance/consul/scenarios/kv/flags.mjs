@@ -1,0 +1,20 @@
+export default {
+  title: "KV: flags",
+  steps: [
+    { do: "PUT /v1/kv/${p}/f?flags=42", body: "x" },
+    { do: "GET /v1/kv/${p}/f" },
+    { do: "PUT /v1/kv/${p}/f", body: "y", note: "a put without flags sets them to 0" },
+    { do: "GET /v1/kv/${p}/f" },
+    { do: "PUT /v1/kv/${p}/f?flags=18446744073709551615", body: "y", note: "2^64-1" },
+    { do: "GET /v1/kv/${p}/f" },
+    { do: "PUT /v1/kv/${p}/f?flags=18446744073709551616", body: "y", note: "2^64" },
+    { do: "PUT /v1/kv/${p}/f?flags=-1", body: "y" },
+    { do: "PUT /v1/kv/${p}/f?flags=abc", body: "y" },
+    { do: "PUT /v1/kv/${p}/f?flags=1.5", body: "y" },
+    { do: "PUT /v1/kv/${p}/f?flags=", body: "y", note: "present but empty" },
+    { do: "GET /v1/kv/${p}/f", note: "none of the bad ones wrote anything" },
+    { do: "PUT /v1/kv/${p}/g?flags=7", body: "y" },
+    { do: "PUT /v1/kv/${p}/g?flags=8", body: "y", note: "only the flags differ" },
+    { do: "GET /v1/kv/${p}/g", note: "a change of flags alone moves ModifyIndex" },
+  ],
+};

@@ -1,0 +1,122 @@
+import assert from "node:assert/strict";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { compare, type Mismatch } from "./compare.ts";
+import type { JsonObject } from "./json.ts";
+import { assignSymbols, Bindings } from "./symbols.ts";
+
+/**
+ * `replay` tests Kvorum. `verify` replays against the real Consul or Swarm, which tests the
+ * scenarios and this runner. `record` runs the real system and overwrites the recordings.
+ */
+export const MODE = process.env["KVORUM_CONFORMANCE"] ?? "replay";
+assert(["replay", "verify", "record"].includes(MODE), "KVORUM_CONFORMANCE must be replay, verify or record");
+
+/** Multiplies every timeout and upper time limit of the scenarios, to allow for a busy machine. */
+export const TIME_SLACK = 3;
+
+const ROOT = dirname(import.meta.dirname);
+const MAX_MISMATCHES_SHOWN = 12;
+const MAX_VALUE_LENGTH_SHOWN = 400;
+
+export type SuiteName = "consul" | "swarm";
+
+export interface ScenarioFile<Definition> {
+  readonly suite: SuiteName;
+  /** `AREA/NAME`: the path below `scenarios/` and `recordings/`, without the extension. */
+  readonly id: string;
+  readonly path: string;
+  readonly source: string;
+  readonly definition: Definition;
+}
+
+/** The normalized result of one step. */
+export interface StepResult {
+  readonly label: string;
+  readonly observation: JsonObject;
+}
+
+export interface ScenarioResult {
+  readonly steps: readonly StepResult[];
+  readonly baseIndex: number;
+  /** Name and version of the program that ran the scenario. */
+  readonly version: string;
+}
+
+interface Recording {
+  readonly steps: readonly ({ readonly step: string } & JsonObject)[];
+}
+
+interface KnownDifference {
+  readonly reason: string;
+  /** Step numbers, counted from 1, by `SUITE/AREA/NAME`. */
+  readonly steps: Readonly<Record<string, readonly number[]>>;
+  /** The steps depend on timing, and sometimes match the recording. */
+  readonly intermittent?: boolean;
+}
+
+/** Thrown when a step needs a value that an earlier, failed step should have captured. */
+export class MissingVariableError extends Error {
+  constructor(name: string) {
+    super(`not sent: no earlier step captured "${name}"`);
+  }
+}
+
+export async function loadScenarios<Definition>(suite: SuiteName): Promise<ScenarioFile<Definition>[]> {
+  const directory = join(ROOT, suite, "scenarios");
+  const names = readdirSync(directory, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".mjs"));
+  return Promise.all(
+    names.sort().map(async (name) => {
+      const path = join(directory, name);
+      const definition: Definition = (await import(pathToFileURL(path).href)).default;
+      return { suite, id: name.replace(/\.mjs$/, ""), path, source: readFileSync(path, "utf8"), definition };
+    }),
+  );
+}
+
+/** Asserts that a run differs from its recording in exactly the steps that are known to differ. */
+export function assertMatchesRecording(scenario: ScenarioFile<unknown>, result: ScenarioResult): void {
+  const file = join(ROOT, scenario.suite, "recordings", `${scenario.id}.json`);
+  if (MODE === "record") return writeRecording(file, result);
+
+  const recording: Recording = JSON.parse(readFileSync(file, "utf8"));
+  assert.deepEqual(
+    result.steps.map(({ label }) => label),
+    recording.steps.map(({ step }) => step),
+    "the scenario has changed since it was recorded",
+  );
+  const bindings = new Bindings(result.baseIndex);
+  const problems = recording.steps.flatMap(({ step, ...expected }, at) => {
+    const mismatches = compare(expected, result.steps[at]?.observation, bindings);
+    const known = findKnownDifference(`${scenario.suite}/${scenario.id}`, at + 1);
+    const heading = `step ${at + 1}: ${step}`;
+    if (known === undefined) return mismatches.length === 0 ? [] : [`${heading}\n${formatMismatches(mismatches)}`];
+    return mismatches.length > 0 || known.intermittent ? [] : [`${heading}\n  matches now; remove it from known-differences.json`];
+  });
+  if (problems.length > 0) throw new Error(`${scenario.id} differs from the recording (- recorded, + actual)\n${problems.join("\n")}`);
+}
+
+const KNOWN_DIFFERENCES: readonly KnownDifference[] = JSON.parse(readFileSync(join(ROOT, "known-differences.json"), "utf8"));
+
+function findKnownDifference(scenario: string, step: number): KnownDifference | undefined {
+  return MODE === "replay" ? KNOWN_DIFFERENCES.find(({ steps }) => steps[scenario]?.includes(step)) : undefined;
+}
+
+function writeRecording(file: string, { steps, baseIndex, version }: ScenarioResult): void {
+  const failed = steps.filter(({ observation }) => "error" in observation || observation["reached"] === false);
+  assert.deepEqual(failed, [], "a scenario with failed steps cannot be recorded");
+  const recorded = assignSymbols(
+    steps.map(({ label, observation }) => ({ step: label, ...observation })),
+    baseIndex,
+  );
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(file, `${JSON.stringify({ recordedOn: version, steps: recorded }, null, 1)}\n`);
+}
+
+function formatMismatches(mismatches: readonly Mismatch[]): string {
+  const show = (value: unknown): string => (JSON.stringify(value) ?? "(absent)").slice(0, MAX_VALUE_LENGTH_SHOWN);
+  const lines = mismatches.slice(0, MAX_MISMATCHES_SHOWN).map(({ path, expected, actual }) => `  ${path}\n    - ${show(expected)}\n    + ${show(actual)}`);
+  if (mismatches.length > lines.length) lines.push(`  and ${mismatches.length - lines.length} more`);
+  return lines.join("\n");
+}

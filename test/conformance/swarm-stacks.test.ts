@@ -1,0 +1,3 @@
+import { defineSwarmTests } from "./swarm/suite.ts";
+
+await defineSwarmTests("stacks");

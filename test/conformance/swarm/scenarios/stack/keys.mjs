@@ -1,0 +1,31 @@
+const names = ["process", "words", "net", "limits", "health", "nohealth", "mounts", "placed", "everywhere", "parts"];
+export default {
+  title: "every key of a compose file that has an effect, as the service keeps it",
+  steps: [
+    { do: "docker stack deploy --resolve-image never -c keys.yml keys", sort: true },
+    ...names.map((n) => ({ do: `docker service inspect keys_${n}`, pick: "0.Spec" })),
+    { do: "docker stack services keys" },
+    {
+      do: "docker network inspect keys_app",
+      note: "the gateway is 10.66.0.1",
+      mask: { "com.docker.network.driver.overlay.vxlanid_list": "a number of its own" },
+    },
+    { do: 'docker network ls --filter driver=overlay --format "{{.Name}}"', sort: true },
+    { do: "docker secret inspect keys_token" },
+    { do: "docker config inspect settings-1" },
+    { do: "docker secret ls", sort: true },
+    { do: "docker config ls", sort: true },
+    "docker service scale -d keys_parts=1",
+    "up keys_parts",
+    'docker exec ${ct:keys_parts.1} stat -c "%n %a %u %g %s" /run/secrets/token /run/secrets/app_token /settings /etc/app/settings.ini',
+    "docker exec ${ct:keys_parts.1} cat /run/secrets/token /settings",
+    "docker service update -d --no-resolve-image --mount-rm /srv --replicas 1 keys_mounts",
+    "up keys_mounts",
+    `docker exec \${ct:keys_mounts.1} cat /www/index.html`,
+    'docker volume inspect keys_data kept-by-name --format "{{.Name}} {{json .Labels}} {{json .Options}}"',
+    { do: "docker stack rm keys", sort: true },
+    "docker config ls -q",
+    "docker secret ls -q",
+    { wait: "docker network ls -q --filter label=com.docker.stack.namespace=keys", until: (r) => r.exit === 0 && r.out === "" },
+  ],
+};

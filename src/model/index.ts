@@ -29,6 +29,7 @@ export type { ExplainedTask, Explanation, RebalancePlan, VolumeRelease } from ".
 export { newSwarmId } from "./swarm/ids.ts";
 export type * from "./swarm/logs.ts";
 export { isProcessImage } from "./swarm/process-image.ts";
+export { isProcessUlimit, unsupportedProcessOptions } from "./swarm/process-options.ts";
 export * from "./swarm/rows.ts";
 export type * from "./swarm/spec.ts";
 export type * from "./swarm/traffic.ts";

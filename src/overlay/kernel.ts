@@ -114,6 +114,7 @@ export class Kernel {
   async feed(lines: readonly string[], ...command: readonly string[]): Promise<string> {
     const { exitCode, output, timedOut } = await this.#processes.run({
       command,
+      privileged: true,
       timeoutMs: COMMAND_MS,
       keepBytes: MAX_OUTPUT_BYTES,
       ...(lines.length === 0 ? {} : { stdin: Buffer.from(`${lines.join("\n")}\n`) }),

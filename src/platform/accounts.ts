@@ -4,6 +4,17 @@ import type { Account, Accounts } from "./outside-ports.ts";
 
 /** Users and groups of this machine, as its files name them. */
 export class RealAccounts implements Accounts {
+  async ownNames(): Promise<readonly string[] | undefined> {
+    const [uid, gid] = [String(process.getuid?.()), String(process.getgid?.())];
+    if (uid === "0") return undefined;
+    const aliases = async (path: string, id: string): Promise<readonly string[]> => {
+      const entries = (await linesOf(path)).filter((fields) => fields[2] === id);
+      return [id, ...entries.map(([name = ""]) => name)];
+    };
+    const [users, groups] = await Promise.all([aliases("/etc/passwd", uid), aliases("/etc/group", gid)]);
+    return users.flatMap((user) => [user, ...groups.map((group) => `${user}:${group}`)]);
+  }
+
   async find(user: string, groups: readonly string[]): Promise<Account> {
     const [users, all] = await Promise.all(["/etc/passwd", "/etc/group"].map(linesOf));
     const [name = "", groupName] = user.split(/:(.*)/s);
@@ -16,12 +27,18 @@ export class RealAccounts implements Accounts {
     const own = all?.filter((fields) => known !== undefined && (fields[3] ?? "").split(",").includes(known[0] ?? "")).map((fields) => Number(fields[2])) ?? [];
     return {
       uid,
-      gid: groupName === undefined ? Number(known?.[3] ?? 0) : groupId(groupName),
+      gid: groupName === undefined ? Number(known?.[3] ?? defaultGroup(uid)) : groupId(groupName),
       groups: [...new Set([...own, ...groups.map(groupId)])],
       name: known?.[0] ?? name,
       home: known?.[5] || "/",
     };
   }
+}
+
+/** Returns the group of a user without a passwd entry. Docker's default, 0, is privileged on a host. */
+function defaultGroup(uid: number): number {
+  const nogroup = 65_534;
+  return uid === process.getuid?.() ? (process.getgid?.() ?? nogroup) : nogroup;
 }
 
 /** A number needs no entry. */

@@ -1,140 +1,224 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { open, readdir, readFile } from "node:fs/promises";
+import { createHash } from "node:crypto";
+import { once } from "node:events";
+import { appendFile, readFile, rm, writeFile } from "node:fs/promises";
 import { constants } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
+import { createInterface } from "node:readline";
+import type { Readable } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
 import { aborted } from "../base/aborted.ts";
 import { KvorumError, messageOf } from "../base/errors.ts";
-import { asUser } from "./as-user.ts";
 import { refuseUnrunnable } from "./executable.ts";
-import { DETACHED_POLL_MS } from "./limits.ts";
-import type { DetachedProcess, DetachedProcesses, DetachedRequest, HeldProcess } from "./outside-ports.ts";
+import { moveToHelperCgroup } from "./limited-groups.ts";
+import { DETACHED_POLL_MS, LOG_DRAIN_MS, TREE_KILL_MS } from "./limits.ts";
+import type { DetachedProcess, DetachedProcesses, DetachedRequest, HeldProcess, SupervisedTask } from "./outside-ports.ts";
 import { describeProcess, isAlive } from "./process-identity.ts";
+import { buildLaunch, DEFAULT_PATH } from "./process-launch.ts";
+import { listProcesses, type ProcessEntry, parentOf, sendSignal } from "./process-table.ts";
+import { supervisorArguments } from "./supervisor-script.ts";
 
-/** Notes its own number, says that it is there, and becomes the program: from then on signals reach that and nothing else. */
-const BEGIN = 'echo $$ >"$0"; echo >&5; exec "$@" 5>&-';
-/**
- * A shell that outlives this process holds the program and notes how it ended. It waits for a word first: should this process end before it has noted whom it
- * started, nothing runs that nobody knows of. Signals that reach the whole group do not end the shell, which has their numbers from `$1`.
- */
-const HOLDER = [
-  "trap : $1; begin=$2; folder=$3; shift 3; read -r word || exit 0",
-  '/bin/sh -c "$begin" "$folder/pid" "$@" </dev/null 5>&1 >&3 2>&4 3>&- 4>&-',
-  'echo $? >"$folder/exit.new"; mv "$folder/exit.new" "$folder/exit"',
-].join("; ");
+const PIPES = ["output.pipe", "errors.pipe"];
 
-/** Signals that come from outside. Others are faults of the program itself, or cannot be caught. */
-const CAUGHT = (["SIGHUP", "SIGINT", "SIGQUIT", "SIGUSR1", "SIGUSR2", "SIGPIPE", "SIGALRM", "SIGTERM", "SIGXCPU", "SIGXFSZ", "SIGVTALRM", "SIGPROF"] as const)
-  .flatMap((name) => constants.signals[name] ?? [])
-  .join(" ");
-
-/** Where a shell looks that was not told. */
-const USUAL_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-
-/** Programs of this machine that live on when this process ends. */
+/** Runs programs under a shell supervisor, so that they outlive the agent. */
 export class RealDetachedProcesses implements DetachedProcesses {
+  /** Supervisors that this process started, by identity. */
   readonly #children = new Map<string, ChildProcess>();
+  /**
+   * Supervisors that this process has seen alive. Only their session IDs are trusted: the ID of a
+   * session that ended while the agent was down may belong to an unrelated daemon by now.
+   */
+  readonly #observed = new Set<string>();
+  /** Exit codes of supervisors, by directory, in case a full disk kept them from writing one. */
+  readonly #exitCodes = new Map<string, number>();
 
-  async start({ command, env, workingFolder, folder, user }: DetachedRequest): Promise<HeldProcess> {
-    await refuseUnrunnable(command[0] ?? "", { path: env["PATH"] ?? USUAL_PATH, folder: workingFolder });
-    const whole = await asUser(command, user);
-    await using output = await open(join(folder, "output"), "a");
-    await using errors = await open(join(folder, "errors"), "a");
-    const child = spawn("/bin/sh", ["-c", HOLDER, "sh", CAUGHT, BEGIN, folder, ...whole], {
+  async start(request: DetachedRequest): Promise<HeldProcess> {
+    const { command, env, workingFolder, folder } = request;
+    const [name = "", ...args] = command;
+    const path = await refuseUnrunnable(name, { path: env["PATH"] ?? DEFAULT_PATH, folder: workingFolder });
+    const launch = await buildLaunch([env["PATH"] === undefined ? path : name, ...args], env, request);
+    await removeFiles(folder, [...PIPES, "pid", "exit"]); // Left by a start that a crash interrupted.
+    await Promise.all(["output", "errors"].map((file) => appendFile(join(folder, file), "")));
+    const child = spawn("/bin/sh", supervisorArguments(resolve(folder), markOf(folder), launch.argv), {
       detached: true,
       cwd: workingFolder,
-      env: { ...env },
-      stdio: ["pipe", "pipe", "ignore", output.fd, errors.fd],
+      env: launch.env,
+      stdio: ["pipe", "pipe", "ignore"],
     });
-    await new Promise<void>((resolve, reject) => {
-      child.once("spawn", resolve);
-      child.once("error", (error) =>
-        reject(new KvorumError("internal", `Cannot start a process in "${workingFolder}": ${messageOf(error)}`, { cause: error })),
-      );
+    await once(child, "spawn").catch((error: unknown) => {
+      throw new KvorumError("internal", `Cannot start a process in "${workingFolder}": ${messageOf(error)}`, { cause: error });
     });
+    child.stdin.on("error", () => undefined); // The supervisor was killed, which `ended` reports.
+    const firstLine = readLine(child.stdout);
     const pid = child.pid ?? 0;
-    const identity = await describeProcess(pid);
-    this.#children.set(identity, child);
-    child.once("exit", () => this.#children.delete(identity));
-    const { stdin, stdout } = child;
-    stdin?.on("error", () => undefined); // it was ended before it was released
-    const begun = new Promise<void>((resolve) => stdout?.once("data", resolve).once("close", resolve));
-    child.unref();
-    return {
-      pid,
-      identity,
-      release: async () => {
-        stdin?.end("go\n");
-        await begun;
-        stdout?.destroy();
-      },
+    const cancel = (): void => {
+      if (child.exitCode === null && child.signalCode === null && pid > 0) process.kill(-pid, "SIGKILL");
     };
+    try {
+      const identity = await describeProcess(pid);
+      this.#children.set(identity, child);
+      child.once("exit", (code) => {
+        this.#children.delete(identity);
+        if (code !== null) this.#exitCodes.set(folder, code);
+      });
+      await moveToHelperCgroup(pid);
+      child.stdin.write("prepare\n");
+      const line = await firstLine;
+      if (!line.startsWith("ready ")) throw new KvorumError("internal", `Cannot start the supervisor of the process: ${line || "it exited"}`);
+      const [mainPid = 0, ...writers] = line.split(" ").slice(1).map(Number);
+      await Promise.all([writeFile(join(folder, "pid"), `${mainPid}\n`), removeFiles(folder, PIPES)]);
+      const logWriters = await Promise.all(writers.map(describeProcess));
+      const release = async (): Promise<void> => {
+        this.#observed.add(identity);
+        await new Promise<void>((done) => child.stdin.end("run\n", done));
+      };
+      return { pid, identity, logWriters, mainPid, release, cancel };
+    } catch (error) {
+      cancel();
+      throw error;
+    } finally {
+      child.stdout.destroy();
+      child.unref();
+    }
   }
 
   async outcome(folder: string): Promise<{ readonly pid: number; readonly exitCode: number | undefined }> {
-    const [pid, exitCode] = await Promise.all(["pid", "exit"].map((name) => readFile(join(folder, name), "latin1").catch(() => "")));
-    return { pid: Number(pid), exitCode: exitCode ? Number(exitCode) : undefined };
+    // Supervisors of earlier versions leave the code in exit.new if the task's PATH has no `mv`.
+    const [pid, exit, unrenamed] = await Promise.all(["pid", "exit", "exit.new"].map((name) => readNumber(join(folder, name))));
+    return { pid: pid ?? 0, exitCode: exit ?? unrenamed ?? this.#exitCodes.get(folder) };
   }
 
-  isAlive({ identity }: DetachedProcess): Promise<boolean> {
-    return isAlive(identity);
+  forget(folder: string): void {
+    this.#exitCodes.delete(folder);
   }
 
-  async ended(of: DetachedProcess, signal: AbortSignal): Promise<void> {
-    const child = this.#children.get(of.identity);
-    if (child !== undefined) {
-      await Promise.race([new Promise<void>((resolve) => child.once("exit", () => resolve())), aborted(signal)]);
+  async isAlive({ identity }: DetachedProcess): Promise<boolean> {
+    const alive = await isAlive(identity);
+    if (alive) this.#observed.add(identity);
+    return alive;
+  }
+
+  async isLogging({ identity, logWriters }: DetachedProcess): Promise<boolean> {
+    return (await livePids([identity, ...logWriters])).length > 0;
+  }
+
+  async ended(supervisor: DetachedProcess, signal: AbortSignal): Promise<void> {
+    const child = this.#children.get(supervisor.identity);
+    if (child !== undefined && child.exitCode === null && child.signalCode === null) {
+      await Promise.race([new Promise<void>((done) => child.once("exit", () => done())), aborted(signal)]);
       return;
     }
-    // Somebody else's child: only looking helps.
-    while (!signal.aborted && (await isAlive(of.identity))) await new Promise((resolve) => setTimeout(resolve, DETACHED_POLL_MS));
+    // An adopted supervisor is not a child of this process, so it has to be polled.
+    while (!signal.aborted && (await this.isAlive(supervisor))) await sleep(DETACHED_POLL_MS);
   }
 
   isSignal(name: string): boolean {
-    return numberOf(name) !== undefined;
+    return signalNumber(name) !== undefined;
   }
 
-  async signal({ pid, identity }: DetachedProcess, name: string): Promise<void> {
-    const number = numberOf(name);
-    if (number === undefined) throw new KvorumError("bad-request", `Invalid signal: ${name}`);
-    if (await isAlive(identity)) kill(-pid, number);
+  async recordStopPolicy({ folder, identity }: SupervisedTask, signal: string, graceMs: number): Promise<void> {
+    await writeFile(join(folder, "stop"), `${signalNumber(signal) ?? constants.signals.SIGTERM} ${Math.ceil(graceMs / 1000)} ${identity}`);
   }
 
-  async endAll(mark: string): Promise<void> {
-    for (;;) {
-      const found = await markedBy(mark);
-      if (found.length === 0) return;
-      for (const pid of found) kill(pid, "SIGKILL");
-      await new Promise((resolve) => setTimeout(resolve, 1));
+  async stop(task: SupervisedTask, name: string, deadline: AbortSignal): Promise<void> {
+    const signal = signalNumber(name);
+    if (signal === undefined) throw new KvorumError("bad-request", `Invalid signal: ${name}`);
+    if (!(await this.isAlive(task))) return;
+    const { pid } = await this.outcome(task.folder);
+    if ((await parentOf(pid)) === task.pid) sendSignal(pid, signal);
+    await this.ended(task, deadline);
+    if (deadline.aborted) return;
+    // A wrapper such as `sh -c` exits without forwarding the signal to the real program.
+    let remaining = await this.#members(task);
+    for (const member of remaining) sendSignal(member, signal);
+    for (let delayMs = 5; remaining.length > 0 && !deadline.aborted; delayMs = nextDelay(delayMs)) {
+      await sleep(delayMs);
+      remaining = await this.#members(task);
     }
+  }
+
+  async killTree(task: SupervisedTask): Promise<readonly number[]> {
+    await this.isAlive(task);
+    const killDeadline = performance.now() + TREE_KILL_MS;
+    let survivors = await this.#members(task);
+    for (let delayMs = 1; survivors.length > 0 && performance.now() < killDeadline; delayMs = nextDelay(delayMs)) {
+      for (const pid of survivors) sendSignal(pid, "SIGKILL");
+      await sleep(delayMs);
+      survivors = await this.#members(task);
+    }
+    // The supervisor and the log writers exit by themselves once everything is written.
+    const drainDeadline = performance.now() + LOG_DRAIN_MS;
+    for (let delayMs = 1; (await this.isLogging(task)) && performance.now() < drainDeadline; delayMs = nextDelay(delayMs)) await sleep(delayMs);
+    const stuck = await livePids([task.identity, ...task.logWriters]);
+    if (stuck.length > 0) {
+      const children = (await listProcesses()).filter(({ parent }) => stuck.includes(parent));
+      for (const pid of [...stuck, ...children.map((child) => child.pid)]) sendSignal(pid, "SIGKILL");
+    }
+    this.#observed.delete(task.identity);
+    return survivors;
+  }
+
+  /** Lists the processes of a task, without its supervisor and log writers. */
+  async #members(task: SupervisedTask): Promise<readonly number[]> {
+    const [supervisor] = await livePids([task.identity]);
+    const writers = await livePids(task.logWriters);
+    const mark = markOf(task.folder);
+    const session = this.#observed.has(task.identity) ? task.pid : undefined;
+    const table = (await listProcesses()).filter(({ pid, parent }) => ![process.pid, supervisor, ...writers].includes(pid) && !writers.includes(parent));
+    const marked = table.filter((entry) => entry.session === session || entry.taskId === task.id || (mark !== "" && entry.lockLimit === mark));
+    return withDescendants(marked, table);
   }
 }
 
-/** Of `SIGTERM`, `TERM` or `15`. */
-function numberOf(name: string): number | undefined {
+/**
+ * Returns the value of the soft RLIMIT_LOCKS that marks the processes of a task. Linux has not
+ * enforced this limit since 2.4.25. Every descendant inherits it and any user can read it, whatever
+ * the process does to its title, environment or session. It needs neither root nor a cgroup.
+ */
+function markOf(folder: string): string {
+  if (process.platform !== "linux") return "";
+  return String(2 ** 52 + createHash("sha256").update(resolve(folder)).digest().readUIntBE(0, 6));
+}
+
+function withDescendants(roots: readonly ProcessEntry[], table: readonly ProcessEntry[]): readonly number[] {
+  const pids = new Set(roots.map(({ pid }) => pid));
+  for (let size = 0; size < pids.size; ) {
+    size = pids.size;
+    for (const { pid, parent } of table) if (pids.has(parent)) pids.add(pid);
+  }
+  return [...pids];
+}
+
+async function livePids(identities: readonly string[]): Promise<readonly number[]> {
+  const alive = await Promise.all(identities.map(isAlive));
+  return identities.filter((_, index) => alive[index]).map((identity) => Number.parseInt(identity, 10));
+}
+
+function nextDelay(delayMs: number): number {
+  return Math.min(2 * delayMs, DETACHED_POLL_MS);
+}
+
+/** Parses `SIGTERM`, `TERM` or `15`. */
+function signalNumber(name: string): number | undefined {
   const known: Readonly<Record<string, number>> = constants.signals;
   const number = /^\d+$/.test(name) ? Number(name) : known[name.toUpperCase().replace(/^(SIG)?/, "SIG")];
   return number === undefined || number < 1 || number > 64 ? undefined : number;
 }
 
-function kill(pid: number, signal: number | NodeJS.Signals): void {
-  try {
-    process.kill(pid, signal);
-  } catch {
-    // it has ended by itself
-  }
+/** Returns the first line of a stream, or an empty string if the stream ends first. */
+function readLine(input: Readable): Promise<string> {
+  return new Promise((done) => {
+    const lines = createInterface({ input });
+    lines.once("line", done).once("close", () => done(""));
+  });
 }
 
-/** Processes that have this line in their environment: what a program starts has it too, wherever it goes. */
-async function markedBy(mark: string): Promise<readonly number[]> {
-  const pids = (await readdir("/proc").catch(() => [])).filter((name) => /^\d+$/.test(name)).map(Number);
-  const marked = await Promise.all(pids.map(async (pid) => ((await environmentOf(pid)).includes(mark) ? [pid] : [])));
-  return marked.flat();
+/** Returns `undefined` unless the file holds a complete line with a number. */
+async function readNumber(path: string): Promise<number | undefined> {
+  const text = await readFile(path, "latin1").catch(() => "");
+  return /^\d+\n$/.test(text) ? Number(text) : undefined;
 }
 
-async function environmentOf(pid: number): Promise<readonly string[]> {
-  try {
-    return (await readFile(`/proc/${pid}/environ`, "latin1")).split("\0");
-  } catch {
-    return []; // ended, or another user's
-  }
+async function removeFiles(folder: string, names: readonly string[]): Promise<void> {
+  await Promise.all(names.map((name) => rm(join(folder, name), { force: true })));
 }

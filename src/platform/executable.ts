@@ -11,19 +11,24 @@ export async function refuseMissing(program: string, path: string): Promise<void
   throw new KvorumError("unavailable", `exec: ${JSON.stringify(program)}: executable file not found in $PATH`);
 }
 
-/** As `refuseMissing`, also for a program that is named by its place, seen from the folder it is to run in. */
-export async function refuseUnrunnable(program: string, { path, folder }: { readonly path: string; readonly folder: string }): Promise<void> {
+/** Returns the absolute path of a program as seen from `folder`. Rejects if it cannot be run. */
+export async function refuseUnrunnable(program: string, { path, folder }: { readonly path: string; readonly folder: string }): Promise<string> {
   const isFolder = await stat(folder).then(
     (found) => found.isDirectory(),
     () => false,
   );
   if (!isFolder) throw new KvorumError("unavailable", `chdir ${folder}: no such directory`);
-  await refuseMissing(program, path);
-  if (!program.includes("/")) return;
+  if (!program.includes("/")) {
+    for (const candidate of path.split(":").map((directory) => resolve(folder, directory, program))) {
+      if ((await isRunnable(candidate)) && (await stat(candidate)).isFile()) return candidate;
+    }
+    throw new KvorumError("unavailable", `exec: ${JSON.stringify(program)}: executable file not found in $PATH`);
+  }
   const place = resolve(folder, program);
   const found = await stat(place).catch(() => undefined);
   if (found === undefined) throw new KvorumError("unavailable", `exec: ${JSON.stringify(program)}: no such file or directory`);
   if (found.isDirectory() || !(await isRunnable(place))) throw new KvorumError("unavailable", `exec: ${JSON.stringify(program)}: permission denied`);
+  return place;
 }
 
 async function isRunnable(path: string): Promise<boolean> {

@@ -45,6 +45,12 @@ export const GROUP_EMPTY_MS = 2_000;
 export const GROUP_POLL_MS = 5;
 /** How often a process is looked at that is no child of this one: nobody tells of its end. */
 export const DETACHED_POLL_MS = 250;
+/** Time for killed processes to exit. Only one in uninterruptible sleep takes longer. */
+export const TREE_KILL_MS = 10_000;
+/** Time for the log writers of a task to copy the rest of their pipes. */
+export const LOG_DRAIN_MS = 10_000;
+/** Processes that a scan of /proc reads concurrently, which bounds its file descriptors. */
+export const PROCESS_SCAN_BATCH = 32;
 /** Go's own number. */
 export const WEB_REDIRECTS_MAX = 10;
 /** Head of an answer. Go's own number. */

@@ -20,6 +20,8 @@ export interface Account {
 }
 
 export interface Accounts {
+  /** Lists the values of `--user` that name the agent's own user; `undefined` for root. */
+  ownNames(): Promise<readonly string[] | undefined>;
   /** `user`, `uid`, `user:group` …, and more groups by name or number. Rejects with `bad-request` in Docker's words. */
   find(user: string, groups: readonly string[]): Promise<Account>;
 }
@@ -29,6 +31,15 @@ export interface ProcessPlace {
   readonly workingFolder: string;
   /** `undefined`: as this process. */
   readonly user: Account | undefined;
+  readonly restrictions?: ProcessRestrictions | undefined;
+}
+
+/** Resource limits and Linux capabilities of a process, with Docker's names. */
+export interface ProcessRestrictions {
+  /** A negative value means unlimited. */
+  readonly ulimits: readonly { readonly name: string; readonly soft: number; readonly hard: number }[];
+  readonly capabilityAdd: readonly string[];
+  readonly capabilityDrop: readonly string[];
 }
 
 export interface ProcessRequest {
@@ -38,6 +49,8 @@ export interface ProcessRequest {
   readonly env?: Readonly<Record<string, string>>;
   /** As this process and in its folder when left out. */
   readonly place?: ProcessPlace;
+  /** Passes on CAP_NET_ADMIN and CAP_SYS_ADMIN of a non-root agent. Only for system tools. */
+  readonly privileged?: boolean;
   /** What it reads; nothing when left out. */
   readonly stdin?: Uint8Array;
   /** It and what it started are killed after so long; `undefined`: never. */
@@ -66,11 +79,19 @@ export interface Processes {
   run(request: ProcessRequest): Promise<ProcessResult>;
 }
 
-/** A process that may have been started by an earlier life of this program. */
+/** The supervisor of a program. An earlier run of the agent may have started it. */
 export interface DetachedProcess {
   readonly pid: number;
-  /** Tells it from a later process of the same number. */
+  /** Distinguishes it from a later process with the same PID. */
   readonly identity: string;
+  /** Identities of the processes that copy the program's output to its log files. */
+  readonly logWriters: readonly string[];
+}
+
+export interface SupervisedTask extends DetachedProcess {
+  /** The value of KVORUM_TASK_ID in the program's environment. */
+  readonly id: string;
+  readonly folder: string;
 }
 
 export interface DetachedRequest extends ProcessPlace {
@@ -84,8 +105,12 @@ export interface DetachedRequest extends ProcessPlace {
 
 /** A process that waits for its word. When nobody gives it, it ends without having done anything. */
 export interface HeldProcess extends DetachedProcess {
-  /** Resolves when the program has begun. */
+  /** The process that becomes the program. */
+  readonly mainPid: number;
+  /** Lets the program run. */
   release(): Promise<void>;
+  /** Kills the supervisor without running the program. */
+  cancel(): void;
 }
 
 /** Programs that live on when this process ends. Each has a group of its own. */
@@ -99,10 +124,19 @@ export interface DetachedProcesses {
   ended(process: DetachedProcess, signal: AbortSignal): Promise<void>;
   /** Whether this names a signal: `SIGTERM`, `TERM`, `15`. */
   isSignal(name: string): boolean;
-  /** Sends a signal to its whole group. Rejects with `bad-request` for what is none. */
-  signal(process: DetachedProcess, name: string): Promise<void>;
-  /** Kills every process that has the line `NAME=value` in its environment, until there is none. */
-  endAll(mark: string): Promise<void>;
+  /** Reports whether more output can still reach the log files. */
+  isLogging(process: DetachedProcess): Promise<boolean>;
+  /** Writes the file `stop`, which tells the service manager how to stop the task at shutdown. */
+  recordStopPolicy(task: SupervisedTask, signal: string, graceMs: number): Promise<void>;
+  /**
+   * Signals the main process and, once that has exited, the task's other processes. Resolves when
+   * all have exited or `deadline` aborts. Rejects with `bad-request` for an unknown signal.
+   */
+  stop(task: SupervisedTask, signal: string, deadline: AbortSignal): Promise<void>;
+  /** Kills all processes of a task and waits for its logs. Returns the PIDs that did not exit. */
+  killTree(task: SupervisedTask): Promise<readonly number[]>;
+  /** Drops the in-memory state of a task that has been removed. */
+  forget(folder: string): void;
 }
 
 /** Files to which other programs append. */
@@ -131,18 +165,29 @@ export interface ProcessLimits {
   readonly processes: number | undefined;
 }
 
+export interface UnavailableLimits {
+  /** The system's error code, such as `EACCES`. */
+  readonly cause: string;
+  /** The controllers that do work: `memory`, `cpu` or `pids`. */
+  readonly working: readonly string[];
+}
+
 /** Groups of processes under limits. */
 export interface LimitedGroups {
+  /** Returns `undefined` if memory, CPU and PID limits can all be applied. */
+  checkLimits(): Promise<UnavailableLimits | undefined>;
   /** Puts a process, and all that it starts from now on, into a group of this name. Rejects with `unavailable` where this process may not limit others. */
   put(name: string, pid: number, limits: ProcessLimits): Promise<void>;
   /** Whether a process of the group was killed because the group's memory was used up. */
   ranOutOfMemory(name: string): Promise<boolean>;
-  /** Its processes have to have ended. No error when it is not there. */
+  /** Kills the group's processes and removes it. A missing group is not an error. */
   remove(name: string): Promise<void>;
 }
 
 /** Files that only some may read. -1 leaves owner or group as it is. */
 export interface PrivateFiles {
+  /** The user that owns all files if this process cannot change owners; otherwise `undefined`. */
+  readonly fixedOwner: { readonly uid: number; readonly gid: number } | undefined;
   /** Where a folder of this name has files that are never on a disk; it is made with the first of them. `undefined`: this machine has none that this process may use. */
   memoryFolder(name: string): Promise<string | undefined>;
   /** Makes a folder, or finds it, that its owner alone may look into. Rejects with `disk`. */

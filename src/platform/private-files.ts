@@ -15,6 +15,8 @@ interface Owner {
 
 /** Files of this machine with owner and mode. */
 export class RealPrivateFiles implements PrivateFiles {
+  readonly fixedOwner = process.getuid?.() === 0 ? undefined : { uid: process.getuid?.() ?? -1, gid: process.getgid?.() ?? -1 };
+
   async memoryFolder(name: string): Promise<string | undefined> {
     const uid = process.getuid?.() ?? 0;
     for (const above of [process.env["XDG_RUNTIME_DIR"], uid === 0 ? "/run" : undefined, "/dev/shm"]) {
@@ -45,6 +47,8 @@ export class RealPrivateFiles implements PrivateFiles {
   async write(path: string, content: Uint8Array, { mode, ...owner }: Owner & { readonly mode: number }): Promise<void> {
     await attempt(path, async () => {
       await mkdir(dirname(path), { recursive: true, mode: PASSAGE });
+      // Without root, a read-only file from an earlier attempt cannot be opened for writing.
+      if (this.fixedOwner !== undefined) await rm(path, { force: true });
       // The same file as before, where there is one: a container may have it already.
       await using file = await open(path, "w", 0o600);
       await file.writeFile(content);

@@ -4,11 +4,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import { shellOf } from "../base/shell.ts";
-import { asUser } from "./as-user.ts";
 import { codeOf } from "./dial/index.ts";
 import { refuseMissing } from "./executable.ts";
 import { PROCESS_GRACE_MS, PROCESS_LINGER_MS } from "./limits.ts";
 import type { Processes, ProcessRequest, ProcessResult } from "./outside-ports.ts";
+import { buildLaunch, type Launch, withoutAdminCapabilities } from "./process-launch.ts";
 import { TailBuffer } from "./tail-buffer.ts";
 
 /** Programs of this machine. Each gets a process group of its own, so that what it started ends with it. */
@@ -24,10 +24,11 @@ export class RealProcesses implements Processes {
     return { path, [Symbol.asyncDispose]: () => rm(folder, { recursive: true, force: true }) };
   }
 
-  async run({ command, env, stdin, timeoutMs, keepBytes, signal, onOutput, place }: ProcessRequest): Promise<ProcessResult> {
-    await refuseMissing(command[0] ?? "", (place === undefined ? process.env : env)?.["PATH"] ?? "");
-    const [program = "", ...args] = await asUser(command, place?.user);
-    const where = place === undefined ? { env: { ...process.env, ...env } } : { env: { ...env }, cwd: place.workingFolder };
+  async run(request: ProcessRequest): Promise<ProcessResult> {
+    const { stdin, timeoutMs, keepBytes, signal, onOutput, place } = request;
+    const { argv, env } = await launchOf(request);
+    const [program = "", ...args] = argv;
+    const where = place === undefined ? { env: { ...process.env, ...env } } : { env, cwd: place.workingFolder };
     return new Promise((resolve, reject) => {
       const child = spawn(program, args, { detached: true, stdio: ["pipe", "pipe", "pipe"], ...where });
       const output = new TailBuffer(keepBytes);
@@ -71,6 +72,12 @@ export class RealProcesses implements Processes {
       });
     });
   }
+}
+
+async function launchOf({ command, env = {}, place, privileged }: ProcessRequest): Promise<Launch> {
+  await refuseMissing(command[0] ?? "", (place === undefined ? process.env : env)["PATH"] ?? "");
+  if (place !== undefined) return buildLaunch(command, env, place);
+  return { argv: privileged === true ? command : withoutAdminCapabilities(command), env };
 }
 
 /** Ends a group of processes when the signal is given: asks at first, and kills when it is there after a while. */

@@ -1,5 +1,6 @@
 import { spawn } from "node:child_process";
 import { request } from "node:http";
+import { moveToHelperCgroup } from "./limited-groups.ts";
 import { RELIEVE_MS } from "./limits.ts";
 
 /** It closes its socket before it says so: whoever asked may listen there next. */
@@ -28,6 +29,7 @@ export function leaveStandIn({ path, answers, otherwise }: StandInOptions): void
   const child = spawn(process.execPath, ["-e", ANSWER, path, JSON.stringify(answers), otherwise], { detached: true, stdio: "ignore", cwd: "/", env: {} });
   child.once("error", () => undefined); // whoever asks finds nobody then
   child.unref();
+  if (child.pid !== undefined) void moveToHelperCgroup(child.pid);
 }
 
 /** Ends the stand-in at a socket, if there is one. Others who listen there are left alone. */

@@ -30,6 +30,13 @@ export function payloadsOf({ Secrets: secrets = [], Configs: configs = [] }: Con
   );
 }
 
+/** A payload that was written with the agent's user as its owner, instead of `uid` and `gid`. */
+export interface UnownedPayload extends Pick<Payload, "kind" | "name" | "file" | "mode"> {
+  readonly uid: number;
+  readonly gid: number;
+  readonly bytes: Buffer;
+}
+
 /** The secrets and configs of this node's tasks as files: a folder for each task, in memory where the machine can. */
 export class TaskFiles {
   readonly #files: PrivateFiles;
@@ -41,6 +48,11 @@ export class TaskFiles {
     this.#folder = files.memoryFolder(`kvorum-${nodeId}`).then((inMemory) => inMemory ?? onDisk);
   }
 
+  /** The owner of all files if the agent cannot change owners; `undefined` for root. */
+  get fixedOwner(): PrivateFiles["fixedOwner"] {
+    return this.#files.fixedOwner;
+  }
+
   async folderOf(taskId: string): Promise<string> {
     return `${await this.#folder}/${taskId}`;
   }
@@ -50,15 +62,19 @@ export class TaskFiles {
     await this.#files.makeFolder(await this.folderOf(taskId), owner);
   }
 
-  /** Writes each file, templates filled in. Rejects with a `TaskFault` in Swarm's words. */
-  async write(work: Work, { spec, context }: Expanded, nameOf: (payload: Payload) => string): Promise<void> {
+  /**
+   * Writes each file, with templates expanded. Returns the payloads whose owner the agent lacks the
+   * privilege to set. Rejects with a `TaskFault` that matches Swarm's message.
+   */
+  async write(work: Work, { spec, context }: Expanded, nameOf: (payload: Payload) => string): Promise<readonly UnownedPayload[]> {
     const payloads = payloadsOf(spec).map((payload) => ({ ...payload, content: contentOf(work, payload) }));
     const quotable = (kind: Payload["kind"]): ReadonlyMap<string, string> =>
       new Map(payloads.filter((one) => one.kind === kind).map(({ target, content }) => [target, content.bytes.toString("utf8")]));
     const quoting = { ...context, env: spec.Env ?? [], secrets: quotable("secret"), configs: quotable("config") };
     const folder = await this.folderOf(work.task.id);
+    const unowned: UnownedPayload[] = [];
     for (const payload of payloads) {
-      const { kind, id, content, mode, uid, gid } = payload;
+      const { kind, id, name, file, content } = payload;
       let { bytes } = content;
       if (content.isTemplate) {
         try {
@@ -67,8 +83,11 @@ export class TaskFiles {
           throw new TaskFault(`unable to get ${kind} from ${kind} store: failed to expand templated ${kind} ${id}: ${messageOf(error)}`, { cause: error });
         }
       }
-      await this.#files.write(`${folder}/${nameOf(payload)}`, bytes, { mode: mode & 0o777, uid: numberOf(uid), gid: numberOf(gid) });
+      const wanted = { mode: payload.mode & 0o777, uid: numberOf(payload.uid), gid: numberOf(payload.gid) };
+      await this.#files.write(`${folder}/${nameOf(payload)}`, bytes, { ...wanted, ...this.fixedOwner });
+      if (this.fixedOwner !== undefined) unowned.push({ kind, name, file, bytes, ...wanted });
     }
+    return unowned;
   }
 
   /** Makes an empty file, for what only wants to see that it is there. */

@@ -15,7 +15,7 @@ export async function runTool(
   { lines = [], keepBytes = maxRuleOutputBytes }: ToolOptions = {},
 ): Promise<string> {
   const stdin = lines.length === 0 ? {} : { stdin: Buffer.from(`${lines.join("\n")}\n`) };
-  const { exitCode, output, timedOut } = await processes.run({ command, timeoutMs: RULES_MS, keepBytes, ...stdin });
+  const { exitCode, output, timedOut } = await processes.run({ command, privileged: true, timeoutMs: RULES_MS, keepBytes, ...stdin });
   const text = output.kept.toString("utf8");
   if (exitCode === 0) return text;
   throw new KvorumError("unavailable", `${command[0]}: ${timedOut ? "it took too long" : text.trim().split("\n")[0]}`);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { RealLimitedGroups } from "../../src/platform/limited-groups.ts";
@@ -11,7 +11,7 @@ describe("control groups", () => {
   it("of the second version are one group for all limits, with the controllers switched on above it", async () => {
     const root = scratchFolder("groups");
     writeFileSync(join(root, "cgroup.controllers"), "cpu memory pids");
-    const groups = new RealLimitedGroups("kvorum", root);
+    const groups = new RealLimitedGroups({ root });
     await groups.put("task1", 4321, limits);
     const read = (...path: readonly string[]): string => readFileSync(join(root, ...path), "utf8");
     assert.deepEqual([read("cgroup.subtree_control"), read("kvorum", "cgroup.subtree_control")], Array(2).fill("+memory +cpu +pids"));
@@ -23,11 +23,34 @@ describe("control groups", () => {
     removeFolder(root);
   });
 
+  it("stay inside a delegated cgroup, and limit swap like memory", async () => {
+    const root = scratchFolder("groups");
+    const task = join(root, "tasks.service", "task1");
+    mkdirSync(task, { recursive: true });
+    writeFileSync(join(root, "cgroup.controllers"), "cpu memory pids");
+    writeFileSync(join(task, "memory.swap.max"), "max");
+    const groups = new RealLimitedGroups({ root, delegated: "/tasks.service" });
+    await groups.put("task1", 4321, limits);
+    assert.equal(readFileSync(join(task, "memory.swap.max"), "utf8"), "67108864");
+    await groups.put("unlimited", 4322, { memoryBytes: undefined, processors: undefined, processes: undefined });
+    assert.equal(readFileSync(join(root, "tasks.service/unlimited/cgroup.procs"), "utf8"), "4322");
+    assert.deepEqual(readdirSync(root).sort(), ["cgroup.controllers", "tasks.service"]);
+    removeFolder(root);
+  });
+
+  it("report which controllers are unavailable", async () => {
+    const root = scratchFolder("groups");
+    mkdirSync(join(root, "pids/kvorum"), { recursive: true });
+    writeFileSync(join(root, "pids/kvorum/cgroup.procs"), "");
+    assert.deepEqual(await new RealLimitedGroups({ root }).checkLimits(), { cause: "ENOENT", working: ["pids"] });
+    removeFolder(root);
+  });
+
   it("that this process may not change are refused as such", async () => {
     const root = scratchFolder("groups");
     writeFileSync(join(root, "cgroup.controllers"), "cpu memory pids");
     mkdirSync(join(root, "cgroup.subtree_control")); // the system's answer to a write is an error, too
-    await assert.rejects(new RealLimitedGroups("kvorum", root).put("task1", 4321, limits), {
+    await assert.rejects(new RealLimitedGroups({ root }).put("task1", 4321, limits), {
       code: "unavailable",
       message: /^Control groups cannot be used: /,
     });

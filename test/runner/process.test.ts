@@ -4,6 +4,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import type { ContainerSpec, LogLine, SecretRow, TaskLogOptions, TaskRow, TaskStatus } from "../../src/model/index.ts";
+import { RealLimitedGroups } from "../../src/platform/limited-groups.ts";
 import { cannotRun } from "../support/missing.ts";
 import { isAlive, removeFolder, scratchFolder } from "../support/processes.ts";
 import { until } from "../support/until.ts";
@@ -206,15 +207,15 @@ describe("tasks as plain processes", () => {
       cannotRun(t, "root (processes as other users)");
       return;
     }
-    await on(async (servers, node) => {
+    if ((await new RealLimitedGroups().checkLimits()) !== undefined) return cannotRun(t, "cgroups (limits of processes)", { installable: false });
+    await on(async (servers) => {
       const limits = { Resources: { Limits: { MemoryBytes: 50 * 1024 * 1024, NanoCPUs: 5e8, Pids: 20 } }, ForceUpdate: 0 };
       const one = script("id -u; id -g; echo $HOME; sleep 1000", { User: "nobody" });
       const big = task({ Image: "process", Args: [process.execPath, "-e", "Buffer.alloc(2e8, 1)"], User: "65534" });
       for (const each of [one, big]) servers.assign({ ...each, spec: { ...each.spec, ...limits } });
       await until("it has told who it is", () => outputOf(one) === "65534\n65534\n/nonexistent\n");
       const { error } = await servers.ended(big.id);
-      const isLimited = !node.log.some((line) => line.includes("without its limits"));
-      if (isLimited) assert.equal(error, "task: non-zero exit (137): out of memory");
+      assert.equal(error, "task: non-zero exit (137): out of memory");
     });
   });
 });

@@ -85,7 +85,7 @@ function bindings(ports: readonly PortConfig[]): JsonObject {
 }
 
 /** Generic resources reach the process by its environment, as `DOCKER_RESOURCE_KIND=value,value`. */
-function resourceEnv({ genericResources }: TaskRow): readonly string[] {
+export function resourceEnv({ genericResources }: TaskRow): readonly string[] {
   const byKind = new Map<string, string[]>();
   for (const { NamedResourceSpec: named, DiscreteResourceSpec: discrete } of genericResources) {
     const one = named ?? discrete;

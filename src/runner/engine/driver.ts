@@ -6,7 +6,7 @@ import type { LogLine, TaskLogOptions } from "../../model/index.ts";
 import { type NodeDescription, type TaskRow, taskName } from "../../model/index.ts";
 import type { Clock, Logger } from "../../platform/index.ts";
 import { expanded } from "../expanded.ts";
-import { TaskFault } from "../fault.ts";
+import { isPassing, TaskFault } from "../fault.ts";
 import { KILLED, STOP_EXTRA_MS, STOP_GRACE_MS } from "../limits.ts";
 import { type Payload, payloadsOf, type TaskFiles } from "../payloads.ts";
 import type { Driver, Ending, Facts, SharedNetworks, Work } from "../ports.ts";
@@ -16,6 +16,7 @@ import { Images } from "./images.ts";
 import { type Inspected, inspectedOf } from "./inspected.ts";
 import { containerLogs } from "./logs.ts";
 import { EngineNetworks } from "./networks.ts";
+import { removePayloadWriter, writeThroughEngine } from "./payload-writer.ts";
 import { fitsSandbox, Sandboxes } from "./sandboxes.ts";
 import { type Changes, ContainerWatch } from "./watch.ts";
 
@@ -131,6 +132,7 @@ export class EngineDriver implements Driver {
       if (sandbox !== undefined) this.#sandboxes.adopt(taskId, sandbox);
       await refused(() => this.#engine.ask({ method: "DELETE", path: `/containers/${id}?force=1&v=1` }), { but: [404, 409] }); // gone, or going
     }
+    if (this.#with.files.fixedOwner !== undefined) await removePayloadWriter(this.#engine, taskId);
     this.#sandboxes.release(taskId);
     await this.#with.files.remove(taskId);
   }
@@ -189,8 +191,11 @@ export class EngineDriver implements Driver {
   async #writePayloads(work: Work): Promise<void> {
     const whole = expanded(work.task, await this.#with.node());
     try {
-      await this.#with.files.write(work, whole, ({ file }) => file);
+      const payloads = await this.#with.files.write(work, whole, ({ file }) => file);
+      const directory = await this.#with.files.folderOf(work.task.id);
+      if (payloads.length > 0) await writeThroughEngine(this.#engine, { task: work.task, directory, payloads });
     } catch (error) {
+      if (isPassing(error)) throw error;
       throw new TaskFault(START_FAILED + messageOf(error), { cause: error });
     }
   }

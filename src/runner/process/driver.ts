@@ -1,26 +1,37 @@
 import { passBugs } from "../../base/assert.ts";
 import { KvorumError, messageOf } from "../../base/errors.ts";
-import type { LogLine, NodeDescription, TaskLogOptions, TaskRow } from "../../model/index.ts";
 import {
-  type Account,
-  type Accounts,
-  type Clock,
-  type DetachedProcesses,
-  type Files,
-  type GrowingFiles,
-  type LimitedGroups,
-  type Logger,
-  type Network,
-  type Processes,
-  pause,
-  type Random,
+  type ContainerSpec,
+  isProcessUlimit,
+  type LogLine,
+  type MissingCapabilities,
+  type NodeDescription,
+  type TaskLogOptions,
+  type TaskRow,
+  unsupportedProcessOptions,
+} from "../../model/index.ts";
+import type {
+  Accounts,
+  Clock,
+  DetachedProcesses,
+  Files,
+  GrowingFiles,
+  HeldProcess,
+  LimitedGroups,
+  Logger,
+  Network,
+  Processes,
+  ProcessPlace,
+  ProcessRestrictions,
+  Random,
+  SupervisedTask,
 } from "../../platform/index.ts";
 import { type Expanded, expanded } from "../expanded.ts";
 import { TaskFault } from "../fault.ts";
 import { HEALTH_OUTPUT_BYTES, KILLED, STOP_GRACE_MS } from "../limits.ts";
 import { type Payload, payloadsOf, type TaskFiles } from "../payloads.ts";
 import type { Driver, Ending, Facts, Work } from "../ports.ts";
-import { environmentOf, markOf } from "./environment.ts";
+import { environmentOf } from "./environment.ts";
 import { Health, healthCommand } from "./health.ts";
 import { Output } from "./output.ts";
 import { ProcessPorts } from "./ports.ts";
@@ -48,11 +59,11 @@ export interface ProcessDriverOptions {
 }
 
 /** How a task's programs run: its own and its health checks. */
-interface Setting {
+interface Setting extends ProcessPlace {
   readonly env: Readonly<Record<string, string>>;
-  readonly workingFolder: string;
-  readonly user: Account | undefined;
 }
+
+const NEVER_STARTED: ProcessRecord = { pid: 0, identity: "", logWriters: [], ports: [], fault: "" };
 
 const START_FAILED = "starting process failed: ";
 
@@ -72,12 +83,16 @@ export class ProcessDriver implements Driver {
     const { Command: command = [], Args: args = [], StopSignal: stopSignal } = task.spec.ContainerSpec ?? {};
     if (command.length + args.length === 0) throw new TaskFault("No command given: what follows the image name `process` is the command");
     if (stopSignal && !this.#with.detached.isSignal(stopSignal)) throw new TaskFault(`Invalid signal: ${stopSignal}`);
+    // The API rejects these options. A service that an earlier version accepted has to keep running.
+    const options = unsupportedProcessOptions(task.spec).join(", ");
+    if (options !== "") this.#with.logger.warn("Ignoring options that do not apply to a process", { task: task.id, options });
     await this.#folder(task.id).make();
   }
 
   async start(work: Work, signal: AbortSignal): Promise<Facts | undefined> {
     const { task } = work;
     const record = (await this.#folder(task.id).read()) ?? (await this.#begin(work));
+    await this.#recordStopPolicy(task, record);
     const why = await this.#while(task, { record, signal }, (over) => this.#health(task, record)?.then((health) => health.started(over)));
     if (why !== undefined) await this.#end(task, { ...record, fault: `unhealthy: ${why}` });
     return (await this.#with.detached.isAlive(record)) ? this.#facts(task, record) : undefined;
@@ -109,7 +124,7 @@ export class ProcessDriver implements Driver {
   logs({ id }: TaskRow, wish: TaskLogOptions, signal: AbortSignal): AsyncIterable<readonly LogLine[]> {
     const isOver = async (): Promise<boolean> => {
       const record = await this.#folder(id).read();
-      return record !== undefined && !(await this.#with.detached.isAlive(record));
+      return record !== undefined && !(await this.#with.detached.isLogging(record));
     };
     return this.#output(id).lines(wish, { isOver, signal });
   }
@@ -117,8 +132,9 @@ export class ProcessDriver implements Driver {
   async remove(taskId: string): Promise<void> {
     const folder = this.#folder(taskId);
     const record = await folder.read();
-    await this.#clear(taskId, record ?? { pid: 0, identity: "", ports: [], fault: "" });
+    await this.#clear(taskId, record ?? NEVER_STARTED);
     await folder.remove();
+    this.#with.detached.forget(folder.path);
     this.#outputs.delete(taskId);
   }
 
@@ -130,49 +146,84 @@ export class ProcessDriver implements Driver {
     // a process is in the node's own network
   }
 
+  async missingCapabilities(): Promise<MissingCapabilities> {
+    const [limits, ownNames] = await Promise.all([this.#with.limitedGroups.checkLimits(), this.#with.accounts.ownNames()]);
+    const limitsReason = `the agent cannot use cgroups to limit processes (${limits?.cause}): run it as root or from the Debian package`;
+    const userReason = "only an agent that runs as root can run a process as another user";
+    return {
+      ...(limits && { "process-limits": { reason: limitsReason, except: limits.working } }),
+      ...(ownNames && { "process-user": { reason: userReason, except: ownNames } }),
+    };
+  }
+
   /** Starts the process, which is noted down before it does anything. */
   async #begin(work: Work): Promise<ProcessRecord> {
     const { task } = work;
-    const { detached, taskFiles } = this.#with;
+    const { detached } = this.#with;
     const folder = this.#folder(task.id);
+    let held: HeldProcess | undefined;
+    let ports: ProcessRecord["ports"] = [];
     try {
       const whole = expanded(task, await this.#with.node());
-      const ports = await this.#ports.take(task, whole.spec);
+      ports = await this.#ports.take(task, whole.spec);
       const setting = await this.#setting(task, whole, ports);
-      if (payloadsOf(whole.spec).length > 0) {
-        await taskFiles.makeFolder(task.id, setting.user ?? { uid: -1, gid: -1 });
-        await taskFiles.write(work, whole, fileOf);
-      }
+      if (payloadsOf(whole.spec).length > 0) await this.#writePayloads(work, whole, setting);
       const command = [...(whole.spec.Command ?? []), ...(whole.spec.Args ?? [])];
-      const held = await detached.start({ ...setting, command, folder: folder.path });
-      const record = { pid: held.pid, identity: held.identity, ports, fault: "" };
+      held = await detached.start({ ...setting, command, folder: folder.path });
+      await this.#limit(task, held.mainPid);
+      const record = { pid: held.pid, identity: held.identity, logWriters: held.logWriters, ports, fault: "" };
       await folder.write(record);
-      await this.#limit(task, held.pid);
       await held.release();
       return record;
     } catch (error) {
-      await this.#clear(task.id, { pid: 0, identity: "", ports: [], fault: "" });
+      held?.cancel();
+      await this.#clear(task.id, { ...NEVER_STARTED, ports });
       throw new TaskFault(START_FAILED + messageOf(error), { cause: error });
     }
+  }
+
+  async #writePayloads(work: Work, whole: Expanded, { user }: Setting): Promise<void> {
+    const { taskFiles } = this.#with;
+    await taskFiles.makeFolder(work.task.id, { uid: -1, gid: -1 });
+    for (const { kind, name, uid, gid } of await taskFiles.write(work, whole, fileOf)) {
+      // 0 is the default. Without root, the process runs as the agent's user, which owns the file.
+      const { fixedOwner } = taskFiles;
+      if (![0, fixedOwner?.uid].includes(uid) || ![0, fixedOwner?.gid].includes(gid)) {
+        throw new TaskFault(`only an agent that runs as root can give ${kind} ${name} to ${uid}:${gid}; remove its uid and gid`);
+      }
+    }
+    // Hand the directory over last, so that the task's user cannot redirect the writes above.
+    if (user !== undefined) await taskFiles.makeFolder(work.task.id, user);
   }
 
   async #setting(task: TaskRow, whole: Expanded, ports: ProcessRecord["ports"]): Promise<Setting> {
     const { accounts, taskFiles, env: own, workingFolder } = this.#with;
     const { User: name, Groups: groups = [], Dir: folder } = whole.spec;
-    const user = name ? await accounts.find(name, groups) : undefined;
+    const named = name ? await accounts.find(name, groups) : undefined;
+    const user = named ?? (groups.length === 0 ? undefined : await accounts.find(String(taskFiles.fixedOwner?.uid ?? 0), groups));
     const files = payloadsOf(whole.spec).length === 0 ? undefined : await taskFiles.folderOf(task.id);
-    return { env: environmentOf(task, whole, { own, ports, user, files }), workingFolder: folder || workingFolder, user };
+    const env = environmentOf(task, whole, { own, ports, user: named, files });
+    return { env, workingFolder: folder || workingFolder, user, restrictions: restrictionsOf(whole.spec) };
   }
 
+  /** Puts the process into its cgroup. A task with limits never runs without them. */
   async #limit(task: TaskRow, pid: number): Promise<void> {
-    const { NanoCPUs: cpus, MemoryBytes: memory, Pids: pids } = task.spec.Resources?.Limits ?? {};
-    if (!cpus && !memory && !pids) return;
-    const limits = { memoryBytes: memory || undefined, processors: cpus ? cpus / 1e9 : undefined, processes: pids || undefined };
+    const { NanoCPUs: cpus, MemoryBytes: memory, Pids: maxPids = 0 } = task.spec.Resources?.Limits ?? {};
+    const limits = { memoryBytes: memory || undefined, processors: cpus ? cpus / 1e9 : undefined, processes: maxPids > 0 ? maxPids : undefined };
     try {
       await this.#with.limitedGroups.put(task.id, pid, limits);
     } catch (error) {
-      this.#with.logger.warn("Running a task without its limits", { task: task.id, error: messageOf(error) });
+      if (cpus || memory || maxPids > 0) throw new TaskFault(`cannot apply the task's resource limits: ${messageOf(error)}`, { cause: error });
+      this.#with.logger.warn("Running a task in the agent's cgroup", { task: task.id, error: messageOf(error) });
     }
+  }
+
+  async #recordStopPolicy(task: TaskRow, record: ProcessRecord): Promise<void> {
+    const { signal, graceMs } = stopPolicyOf(task);
+    await this.#with.detached.recordStopPolicy(this.#supervised(task.id, record), signal, graceMs).catch((error: unknown) => {
+      passBugs(error);
+      this.#with.logger.warn("Cannot record how to stop a task at shutdown", { task: task.id, error: messageOf(error) });
+    });
   }
 
   /** `undefined`: the task has no health check. */
@@ -210,12 +261,7 @@ export class ProcessDriver implements Driver {
     const end = (): void => over.abort();
     signal.addEventListener("abort", end, { once: true });
     if (signal.aborted) end();
-    const keeping = this.#output(task.id)
-      .keep(over.signal)
-      .catch((error: unknown) => {
-        passBugs(error);
-        this.#with.logger.warn("Cannot limit the size of a task's output", { task: task.id, error: messageOf(error) });
-      });
+    const keeping = this.#keepOutput(task.id, over.signal);
     try {
       const running = run(over.signal);
       const result = running === undefined ? undefined : await Promise.race([running, this.#with.detached.ended(record, over.signal).then(() => undefined)]);
@@ -228,23 +274,52 @@ export class ProcessDriver implements Driver {
     }
   }
 
-  /** Asks a process to end, in its own way and time. */
-  async #end(task: TaskRow, record: ProcessRecord): Promise<void> {
-    const { StopSignal: stopSignal, StopGracePeriod: grace } = task.spec.ContainerSpec ?? {};
-    const { detached, clock } = this.#with;
-    if (record.fault !== "") await this.#folder(task.id).write(record);
-    const done = new AbortController();
-    await detached.signal(record, stopSignal || "SIGTERM");
-    await Promise.race([detached.ended(record, done.signal), pause(clock, grace === undefined ? STOP_GRACE_MS : grace / 1e6, done.signal)]);
-    done.abort();
+  /** Timestamps and rotates a task's output until the signal aborts, and once more after that. */
+  async #keepOutput(taskId: string, signal: AbortSignal): Promise<void> {
+    try {
+      await this.#output(taskId).keep(signal);
+    } catch (error) {
+      passBugs(error);
+      this.#with.logger.warn("Cannot limit the size of a task's output", { task: taskId, error: messageOf(error) });
+    }
   }
 
-  /** Ends what is left of a task and takes away what only a running one needs. */
+  /** Sends the task's stop signal, and waits for at most its grace period. */
+  async #end(task: TaskRow, record: ProcessRecord): Promise<void> {
+    const { detached, clock } = this.#with;
+    const { signal, graceMs } = stopPolicyOf(task);
+    if (record.fault !== "") await this.#folder(task.id).write(record);
+    const deadline = new AbortController();
+    using _timer = clock.after(graceMs, () => deadline.abort());
+    const keeping = this.#keepOutput(task.id, deadline.signal);
+    try {
+      await detached.stop(this.#supervised(task.id, record), signal, deadline.signal);
+    } finally {
+      deadline.abort();
+      await keeping;
+    }
+  }
+
+  /**
+   * Kills the remaining processes of a task and releases its resources. Rejects with `unavailable`
+   * while the main process survives, so that the task is not reported as stopped.
+   */
   async #clear(taskId: string, record: ProcessRecord): Promise<void> {
-    const { detached, limitedGroups, taskFiles } = this.#with;
-    await detached.endAll(markOf(taskId));
-    await Promise.all([limitedGroups.remove(taskId), taskFiles.remove(taskId)]);
+    const { detached, limitedGroups, taskFiles, logger } = this.#with;
+    const supervised = this.#supervised(taskId, record);
+    await limitedGroups.remove(taskId);
+    const survivors = await detached.killTree(supervised);
+    if (survivors.length > 0) {
+      logger.warn("Cannot kill some processes of a task", { task: taskId, pids: survivors.join(" ") });
+      const { pid } = await detached.outcome(supervised.folder);
+      if (survivors.includes(pid)) throw new KvorumError("unavailable", `Process ${pid} has not exited after SIGKILL`);
+    }
+    await Promise.all([taskFiles.remove(taskId), this.#keepOutput(taskId, AbortSignal.abort())]);
     this.#ports.release(record.ports);
+  }
+
+  #supervised(id: string, record: ProcessRecord): SupervisedTask {
+    return { ...record, id, folder: this.#folder(id).path };
   }
 
   async #facts(task: TaskRow, record: ProcessRecord): Promise<Facts> {
@@ -266,6 +341,17 @@ export class ProcessDriver implements Driver {
   #folder(taskId: string): TaskFolder {
     return new TaskFolder(this.#with.files, this.#with.folder, taskId);
   }
+}
+
+function stopPolicyOf({ spec }: TaskRow): { readonly signal: string; readonly graceMs: number } {
+  const { StopSignal: signal, StopGracePeriod: graceNs } = spec.ContainerSpec ?? {};
+  return { signal: signal || "SIGTERM", graceMs: graceNs === undefined ? STOP_GRACE_MS : graceNs / 1e6 };
+}
+
+function restrictionsOf(spec: ContainerSpec): ProcessRestrictions | undefined {
+  const { Ulimits: limits = [], CapabilityAdd: capabilityAdd = [], CapabilityDrop: capabilityDrop = [] } = spec;
+  const ulimits = limits.filter(isProcessUlimit).map(({ Name: name, Soft: soft, Hard: hard }) => ({ name, soft, hard }));
+  return ulimits.length + capabilityAdd.length + capabilityDrop.length === 0 ? undefined : { ulimits, capabilityAdd, capabilityDrop };
 }
 
 /** Secrets and configs lie apart, each at the place that it asks for, never above. */

@@ -1,14 +1,10 @@
 import { type PortConfig, type TaskRow, taskName } from "../../model/index.ts";
 import type { Account } from "../../platform/index.ts";
+import { resourceEnv } from "../engine/container.ts";
 import type { Expanded } from "../expanded.ts";
 
 /** What a process gets of the agent's own environment: where programs and the user's files are, and how to speak to people. No secret is among it. */
 const PASSED_ON = ["PATH", "HOME", "USER", "LOGNAME", "SHELL", "LANG", "LC_ALL", "LC_CTYPE", "TZ", "TMPDIR"];
-
-/** The line by which all processes of a task are found again. */
-export function markOf(taskId: string): string {
-  return `KVORUM_TASK_ID=${taskId}`;
-}
 
 export interface EnvironmentOptions {
   /** The agent's. */
@@ -22,7 +18,7 @@ export interface EnvironmentOptions {
 
 /** The whole environment of a task's process. Its specification wins. */
 export function environmentOf(task: TaskRow, { spec }: Expanded, { own, ports, user, files }: EnvironmentOptions): Readonly<Record<string, string>> {
-  const env: Record<string, string> = {};
+  const env: Record<string, string> = Object.create(null); // `__proto__` is a valid name.
   for (const name of PASSED_ON) {
     const value = own[name];
     if (value !== undefined) env[name] = value;
@@ -34,7 +30,7 @@ export function environmentOf(task: TaskRow, { spec }: Expanded, { own, ports, u
   }
   env["HOSTNAME"] = spec.Hostname || taskName(task);
   if (files !== undefined) Object.assign(env, { SECRETS_DIR: `${files}/secrets`, CONFIGS_DIR: `${files}/configs` });
-  for (const line of spec.Env ?? []) {
+  for (const line of [...(spec.Env ?? []), ...resourceEnv(task)]) {
     const at = line.indexOf("=");
     if (at < 0) delete env[line];
     else env[line.slice(0, at)] = line.slice(at + 1);

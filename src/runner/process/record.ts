@@ -28,8 +28,8 @@ export class TaskFolder {
     return this.#files.remove(this.path);
   }
 
-  async write({ pid, identity, ports, fault }: ProcessRecord): Promise<void> {
-    const value = { pid, identity, ports: ports.map((port) => ({ ...port }) as JsonObject), fault };
+  async write({ pid, identity, logWriters, ports, fault }: ProcessRecord): Promise<void> {
+    const value = { pid, identity, logWriters, ports: ports.map((port) => ({ ...port }) as JsonObject), fault };
     await this.#files.replace(`${this.path}/process.json`, Buffer.from(writeJson(value)));
   }
 
@@ -38,10 +38,11 @@ export class TaskFolder {
     const bytes = await this.#files.read(`${this.path}/process.json`);
     const value = bytes === undefined ? undefined : parseJson(bytes.toString("utf8"));
     if (!isJsonObject(value)) return undefined;
-    const ports = value["ports"];
+    const { ports, logWriters } = value;
     return {
       pid: Number(value["pid"]),
       identity: String(value["identity"]),
+      logWriters: isJsonArray(logWriters) ? logWriters.map(String) : [],
       ports: isJsonArray(ports) ? (ports as unknown as readonly PortConfig[]) : [],
       fault: String(value["fault"] ?? ""),
     };

@@ -8,6 +8,7 @@ import { checkFiles, checkIngress, checkNetworks, checkSize } from "./cluster-ch
 import { forVersion, withNetworks, withPullOptions } from "./given.ts";
 import { checkLabels } from "./labels.ts";
 import { checkPorts } from "./ports.ts";
+import { checkProcessOptions } from "./process-options.ts";
 import { serviceSpecOf } from "./spec.ts";
 
 /** `POST /services/create` */
@@ -20,7 +21,7 @@ export const createService: Handler = async (call) => {
     request.registryAuth,
   );
   checkServiceSpec(spec);
-  const told = [...warnings, ...checkLabels(spec)];
+  const told = [...warnings, ...checkLabels(spec), ...checkProcessOptions(view, spec)];
   checkSize(view, spec);
   checkNetworks(view, spec);
   checkPorts(view, spec, "");

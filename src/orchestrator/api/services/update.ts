@@ -12,6 +12,7 @@ import { checkFiles, checkIngress, checkNetworks, checkSize } from "./cluster-ch
 import { forVersion, withNetworks, withPullOptions } from "./given.ts";
 import { checkLabels } from "./labels.ts";
 import { checkPorts } from "./ports.ts";
+import { checkProcessOptions } from "./process-options.ts";
 import { serviceSpecOf } from "./spec.ts";
 
 /** `POST /services/{id}/update` */
@@ -24,7 +25,7 @@ export const updateService: Handler = async (call) => {
   const spec = withPullOptions(given, authOf(call, row));
   const rollback = rollbackOf(call);
   check(call, row, spec);
-  const told = [...warnings, ...checkLabels(spec, row.spec.Labels)];
+  const told = [...warnings, ...checkLabels(spec, row.spec.Labels), ...checkProcessOptions(view, spec, row.spec)];
   if (!hasSeen(row, version)) throw outOfSequence();
   const now = context.platform.clock.wall();
   const next = rollback === undefined ? reviseService(row, spec, now) : returned(row, rollback, now);

@@ -1,0 +1,62 @@
+import { isProcessImage } from "./process-image.ts";
+import type { ContainerSpec, TaskSpec } from "./spec.ts";
+
+/** Docker's ulimit names, without `locks`: Linux does not enforce it, and it marks a task's processes. */
+const ULIMITS = new Set("as core cpu data fsize memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack".split(" "));
+
+/** Returns the names of the options in a field that a process cannot honor. */
+type Rule = (spec: ContainerSpec) => readonly string[];
+
+const supported: Rule = () => [];
+
+function unsupported(field: keyof ContainerSpec, option: string): Rule {
+  return (spec) => (isSet(spec[field]) ? [option] : []);
+}
+
+/** A new field of `ContainerSpec` does not compile until it has a rule here. */
+const RULES: Readonly<Record<keyof ContainerSpec, Rule>> = {
+  Image: supported,
+  Labels: supported,
+  Command: supported,
+  Args: supported,
+  Hostname: supported,
+  Env: supported,
+  Dir: supported,
+  User: supported,
+  Groups: supported,
+  Init: supported, // The host's init process reaps orphans.
+  StopSignal: supported,
+  StopGracePeriod: supported,
+  Healthcheck: supported,
+  Secrets: supported,
+  CapabilityAdd: supported,
+  CapabilityDrop: supported,
+  PullOptions: supported, // There is no image to pull.
+  Configs: ({ Configs: configs = [] }) => (configs.some(({ File }) => File === undefined) ? ["configs without a target file"] : []),
+  Ulimits: ({ Ulimits: limits = [] }) => limits.filter((limit) => !isProcessUlimit(limit)).map(({ Name }) => `--ulimit ${Name}`),
+  Isolation: ({ Isolation: isolation = "" }) => (["", "default", "process"].includes(isolation) ? [] : ["--isolation"]),
+  Privileges: unsupported("Privileges", "privileges (--credential-spec, SELinux labels)"),
+  TTY: unsupported("TTY", "--tty"),
+  OpenStdin: unsupported("OpenStdin", "stdin_open"),
+  ReadOnly: unsupported("ReadOnly", "--read-only"),
+  Mounts: unsupported("Mounts", "--mount"),
+  Hosts: unsupported("Hosts", "--host"),
+  DNSConfig: unsupported("DNSConfig", "--dns, --dns-search or --dns-option"),
+  Sysctls: unsupported("Sysctls", "--sysctl"),
+};
+
+export function isProcessUlimit({ Name }: { readonly Name: string }): boolean {
+  return ULIMITS.has(Name);
+}
+
+/** Lists the options of a process task that only a container can honor. Empty for a container. */
+export function unsupportedProcessOptions({ ContainerSpec: container = {}, LogDriver: logDriver }: TaskSpec): readonly string[] {
+  if (!isProcessImage(container.Image ?? "")) return [];
+  return [...Object.values(RULES).flatMap((rule) => rule(container)), ...(isSet(logDriver) ? ["--log-driver or --log-opt"] : [])];
+}
+
+/** Clients send unset options as false, null, or empty strings, lists and objects. */
+function isSet(value: unknown): boolean {
+  if (Array.isArray(value)) return value.length > 0;
+  return typeof value === "object" && value !== null ? Object.values(value).some(isSet) : Boolean(value);
+}

@@ -1,0 +1,48 @@
+import { constants } from "node:os";
+
+/** The supervisor survives these signals, which a program may send to its whole process group. */
+const TRAPPED_SIGNALS = Object.entries(constants.signals)
+  .filter(([name]) => !["SIGKILL", "SIGSTOP", "SIGCHLD", "SIGCONT"].includes(name))
+  .map(([, number]) => number)
+  .join(" ");
+
+/**
+ * Runs in the process that becomes the program. It sets the task's mark, reports its own PID and
+ * those of the log writers, and waits until the agent has recorded them. If the agent dies first,
+ * the program never runs. The `ulimit` flag for file locks is -x in bash and -w in dash.
+ */
+const MAIN = [
+  'exec 5>&1 >"$0/output.pipe" 2>"$0/errors.pipe"',
+  '[ -z "$1" ] || ulimit -S -x "$1" 2>/dev/null || ulimit -S -w "$1" 2>/dev/null',
+  'echo "ready $$ $2" >&5',
+  "read -r word || exit 137",
+  "shift 2",
+  'exec "$@" </dev/null 5>&-',
+].join("; ");
+
+/**
+ * Outlives the agent, and records the program's exit code.
+ *
+ * The program writes to pipes, because opening /dev/stdout would truncate a regular file. The pipes'
+ * mode lets a program of another user reopen them; the task's directory keeps other processes out.
+ * A log writer retries after an error, so that a full disk does not kill the program with SIGPIPE.
+ */
+const SUPERVISOR = [
+  `trap : ${TRAPPED_SIGNALS}`,
+  "main=$1 dir=$2 mark=$3",
+  "shift 3",
+  "read -r word || exit 137",
+  'mkfifo -m 622 "$dir/output.pipe" "$dir/errors.pipe" 2>&1 || exit 137',
+  `copy() { trap '' ${TRAPPED_SIGNALS}; exec >>"$1" <"$1.pipe"; until cat; do sleep 1; done; }`,
+  'copy "$dir/output" & writers=$!',
+  'copy "$dir/errors" & writers="$writers $!"',
+  '/bin/sh -c "$main" "$dir" "$mark" "$writers" "$@"',
+  "code=$?",
+  'echo $code >"$dir/exit"',
+  "exit $code",
+].join("; ");
+
+/** Returns the arguments of /bin/sh that supervise `argv`. `mark` is empty outside Linux. */
+export function supervisorArguments(directory: string, mark: string, argv: readonly string[]): readonly string[] {
+  return ["-c", SUPERVISOR, "kvorum-task", MAIN, directory, mark, ...argv];
+}

@@ -158,8 +158,13 @@ export class LocalAgent implements AsyncDisposable {
     return this.#local.checkEntry(checkId)?.transitions;
   }
 
-  registerService(definition: ServiceDefinition, how: { readonly replaceExistingChecks: boolean }): Promise<void> {
+  registerService(definition: ServiceDefinition, how: { readonly replaceExistingChecks: boolean; readonly isTask?: boolean }): Promise<void> {
     return this.#registrar.registerService(definition, { source: "remote", ...how });
+  }
+
+  /** Reports whether the task runner registered a service; `undefined` if that was not recorded. */
+  isTask(id: string): boolean | undefined {
+    return this.#registrar.isTask(id);
   }
 
   deregisterService(id: string): Promise<void> {

@@ -38,6 +38,8 @@ const PROGRAMS_OFF: Readonly<Record<Source, string>> = {
 interface Owned {
   readonly source: Source;
   readonly sidecar: boolean;
+  /** See `KeptService.isTask`. */
+  readonly isTask?: boolean | undefined;
   /** When it was registered, in milliseconds since 1970. */
   readonly at: number;
 }
@@ -59,7 +61,10 @@ export class Registrar {
    * Registers a service with its checks and its sidecar. Throws `bad-request` or `internal` with Consul's texts, and has changed nothing then.
    * Resolves when it is kept; the catalog follows.
    */
-  async registerService(asked: ServiceDefinition, how: { readonly source: Source; readonly replaceExistingChecks?: boolean }): Promise<void> {
+  async registerService(
+    asked: ServiceDefinition,
+    how: { readonly source: Source; readonly replaceExistingChecks?: boolean; readonly isTask?: boolean },
+  ): Promise<void> {
     validateService(asked);
     const sidecar = this.#sidecar(asked);
     for (const check of [...asked.checks, ...(sidecar?.checks ?? [])]) this.#refusePrograms(check, how.source);
@@ -77,6 +82,11 @@ export class Registrar {
     const removed = [this.#removeService(id)];
     if (this.#services.get(sidecar)?.sidecar === true) removed.push(this.#removeService(sidecar));
     await Promise.all(removed);
+  }
+
+  /** Reports whether the task runner registered a service; `undefined` if that was not recorded. */
+  isTask(id: string): boolean | undefined {
+    return this.#services.get(id)?.isTask;
   }
 
   /** Registers a check of the node, or of a service that is there. Throws `bad-request` or `internal` with Consul's texts. */
@@ -118,13 +128,13 @@ export class Registrar {
       const old = this.#with.local.check(definition.id);
       this.#addCheck(definition, { source: "remote", service, old, restored: { at, report: reports.get(definition.id) } });
     };
-    for (const { definition, checks, sidecar, at, checksAt } of await registrationFiles.services()) {
+    for (const { definition, checks, sidecar, isTask, at, checksAt } of await registrationFiles.services()) {
       const id = definition.id || definition.name;
       if (this.#services.get(id)?.source === "config") {
         await registrationFiles.forgetService(id);
         continue;
       }
-      this.#setService(definition, { source: "remote", sidecar, at, heeds: at });
+      this.#setService(definition, { source: "remote", sidecar, isTask, at, heeds: at });
       for (const [which, check] of checks.entries()) add(check, checksAt[which] ?? at);
     }
     for (const kept of await registrationFiles.checks()) {
@@ -191,7 +201,7 @@ export class Registrar {
   async #addService(definition: ServiceDefinition, how: Omit<Owned, "at"> & { readonly replaceExistingChecks?: boolean }): Promise<void> {
     const { local, wall } = this.#with;
     const before = local.checksOf(definition.id || definition.name);
-    const service = this.#setService(definition, { source: how.source, sidecar: how.sidecar, at: wall() });
+    const service = this.#setService(definition, { source: how.source, sidecar: how.sidecar, isTask: how.isTask ?? false, at: wall() });
     const { id } = service;
     const ids = checkIds(id, definition.checks);
     const old = new Map(ids.map((checkId) => [checkId, local.check(checkId)])); // of several checks of one id the last counts, not what the first began with

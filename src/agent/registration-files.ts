@@ -20,6 +20,8 @@ export interface KeptService {
   readonly checks: readonly CheckDefinition[];
   /** It came with another service, and goes with it. */
   readonly sidecar: boolean;
+  /** Whether the task runner registered it; `undefined` in files of versions that did not say. */
+  readonly isTask?: boolean | undefined;
   /** When it and each of the checks were registered, in milliseconds since 1970; 0: by a version that did not say. */
   readonly at: number;
   readonly checksAt: readonly number[];
@@ -61,9 +63,9 @@ export class RegistrationFiles {
     this.#logger = where.logger;
   }
 
-  saveService(id: string, { definition, checks, sidecar, at, checksAt }: KeptService): Promise<void> {
+  saveService(id: string, { definition, checks, sidecar, isTask, at, checksAt }: KeptService): Promise<void> {
     const said = { Service: encodeServiceDefinition(definition), Checks: checks.map(encodeCheckDefinition), Sidecar: sidecar };
-    return this.#save("services", id, { ...said, Registered: at, ChecksRegistered: checksAt });
+    return this.#save("services", id, { ...said, Task: isTask ?? null, Registered: at, ChecksRegistered: checksAt });
   }
 
   forgetService(id: string): Promise<void> {
@@ -86,10 +88,11 @@ export class RegistrationFiles {
   }
 
   services(): Promise<readonly KeptService[]> {
-    return this.#load("services", ({ Service, Checks, Sidecar, Registered, ChecksRegistered }) => ({
+    return this.#load("services", ({ Service, Checks, Sidecar, Task, Registered, ChecksRegistered }) => ({
       definition: decodeServiceDefinition(Service ?? null),
       checks: isJsonArray(Checks) ? Checks.map(decodeCheckDefinition) : [],
       sidecar: Sidecar === true,
+      isTask: typeof Task === "boolean" ? Task : undefined,
       at: timeOf(Registered),
       checksAt: isJsonArray(ChecksRegistered) ? ChecksRegistered.map(timeOf) : [],
     }));

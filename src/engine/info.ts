@@ -3,6 +3,7 @@ import { isJsonObject, type JsonObject, type JsonValue } from "../base/json.ts";
 import type { EngineResponse } from "../model/index.ts";
 import { whyNotManager } from "./cluster.ts";
 import { faultAnswer } from "./faults.ts";
+import { FACTS_TIMEOUT_MS } from "./limits.ts";
 import type { NodeEngine } from "./node-engine.ts";
 import type { SwarmPort } from "./ports.ts";
 import { ownInfo } from "./without-engine.ts";
@@ -17,6 +18,8 @@ async function engineInfo(engine: NodeEngine | KvorumError | undefined): Promise
   if (engine === undefined) return ownInfo("This node has no container engine");
   if (engine instanceof KvorumError) return ownInfo(`Cannot show the container engine: ${engine.message}`);
   try {
+    // Fails on a hung engine long before the request for its information would time out.
+    await engine.client.ping(FACTS_TIMEOUT_MS);
     return await engine.client.object({ method: "GET", path: "/info" });
   } catch (error) {
     return ownInfo(messageOf(error));

@@ -10,6 +10,7 @@ import { isCreate, withResolvers } from "./create-container.ts";
 import { serveEvents } from "./events/serve.ts";
 import { faultAnswer } from "./faults.ts";
 import { checkHost, contextOf, withVisibleEngine, withVisibleEvents } from "./host-access.ts";
+import { FACTS_TIMEOUT_MS } from "./limits.ts";
 import { isOfLogs, serveLogs } from "./logs/serve.ts";
 import { answerNetworks, isOfNetworks } from "./networks.ts";
 import type { ApiFacts, NodeEngine } from "./node-engine.ts";
@@ -70,7 +71,9 @@ async function askEngine(
   { client, address }: NodeEngine,
   { method, request, response, ...target }: Target & { readonly method: string; readonly request: IncomingMessage; readonly response: ServerResponse },
 ): Promise<EngineResponse | undefined> {
-  if (target.path !== "/_ping") await checkHost(context, method, target.path);
+  // Clients ping before every command, so a hung engine would block the cluster's commands too.
+  if (target.path === "/_ping") await client.ping(FACTS_TIMEOUT_MS);
+  else await checkHost(context, method, target.path);
   if (asksForTasks(method, target.path, target.query)) return listByTask(client, target.query);
   if (isStart(method, target.path)) return startContainer(context, client, target);
   await pass(address, request, response, isCreate(method, target.path) ? await withResolvers(client, request) : undefined);

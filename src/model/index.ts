@@ -26,7 +26,7 @@ export type * from "./swarm/calls.ts";
 export * from "./swarm/capabilities.ts";
 export { type ExpansionContext, expandContainerSpec, expandPayload, taskName } from "./swarm/expand.ts";
 export type { ExplainedTask, Explanation, RebalancePlan, VolumeRelease } from "./swarm/explanation.ts";
-export { newSwarmId } from "./swarm/ids.ts";
+export { isSwarmId, newSwarmId } from "./swarm/ids.ts";
 export type * from "./swarm/logs.ts";
 export { isProcessImage } from "./swarm/process-image.ts";
 export { isProcessUlimit, unsupportedProcessOptions } from "./swarm/process-options.ts";

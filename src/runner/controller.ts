@@ -13,6 +13,8 @@ export interface ControllerOptions {
   readonly logger: Logger;
   readonly driver: Driver;
   readonly registrations: Registrations;
+  /** Whether an earlier run of the agent may have got further than the task's status shows. */
+  readonly isInherited: boolean;
   /** Gets every new status. */
   onStatus(status: TaskStatus): void;
 }
@@ -29,12 +31,18 @@ export class TaskController {
   #isLetGo = false;
   #changed: () => void = () => undefined;
   #registered = false;
+  /** Registrations survive a restart of the agent, so a task can have one before `#register`. */
+  #mayBeInCatalog: boolean;
+  #mayHaveStarted: boolean;
+  #lostReason: string | undefined;
   #retryMs = RETRY_MIN_MS;
 
   constructor(work: Work, options: ControllerOptions) {
     this.#with = options;
     this.#work = work;
     this.#status = work.task.status;
+    this.#mayBeInCatalog = this.#status.state === "running";
+    this.#mayHaveStarted = options.isInherited;
   }
 
   get work(): Work {
@@ -52,6 +60,19 @@ export class TaskController {
     if (before === work.task.desiredState) return;
     if (isUnwanted(work.task.desiredState)) this.#interrupt();
     this.#changed();
+  }
+
+  /**
+   * Withdraws a running task from the catalog while its driver cannot observe it, and shows that in
+   * its status. When the driver recovers, the task is inspected and registered again.
+   */
+  async checkDriver(): Promise<void> {
+    const { lostReason } = this.#with.driver;
+    if (lostReason === this.#lostReason || this.#status.state !== "running") return;
+    this.#lostReason = lostReason;
+    if (lostReason === undefined) return this.#interrupt();
+    this.#move("running", { error: `state unknown: ${lostReason}` });
+    await this.#deregister();
   }
 
   /** Goes on until `letGo`. */
@@ -116,6 +137,7 @@ export class TaskController {
         this.#move("ready", { message: "prepared" });
         return;
       case "start": {
+        this.#mayHaveStarted = true;
         const facts = await driver.start(work, signal);
         if (facts === undefined) return this.#finish(await driver.ended(work, signal));
         this.#register(facts);
@@ -125,11 +147,16 @@ export class TaskController {
       case "await-end": {
         const facts = this.#registered ? undefined : await driver.start(work, signal); // it runs since an earlier life of this agent
         if (facts !== undefined) this.#register(facts);
+        if (facts !== undefined && this.#status.error !== "") this.#move("running", { facts });
         return this.#finish(await driver.ended(work, signal));
       }
       case "stop": {
         await this.#retire();
-        const facts = await driver.stop(work);
+        const facts = await driver.stop(work).catch((error: unknown) => {
+          // A task that never started needs no engine to stop, so its replacement need not wait.
+          if (this.#mayHaveStarted || !isPassing(error)) throw error;
+          return undefined;
+        });
         this.#move("shutdown", { message: "shutdown", ...(facts === undefined ? {} : { facts }) });
       }
     }
@@ -148,10 +175,12 @@ export class TaskController {
   #register(facts: Facts): void {
     this.#with.registrations.register(instanceOf(this.#work, facts));
     this.#registered = true;
+    this.#mayBeInCatalog = true;
   }
 
   async #deregister(): Promise<void> {
-    if (!this.#registered) return;
+    if (!this.#mayBeInCatalog) return;
+    this.#mayBeInCatalog = false;
     this.#registered = false;
     const { registrations, clock, logger } = this.#with;
     const out = registrations.deregister(this.#work.task.id).catch((error: unknown) => {

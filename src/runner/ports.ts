@@ -97,6 +97,10 @@ export interface Driver {
   existing(): Promise<readonly string[]>;
   /** Takes away networks of the cluster that are not among these: no task of this node uses them any more. */
   keepNetworks(ids: ReadonlySet<string>): Promise<void>;
+  /** Repairs drift between the tasks and the host. `ended` lists the tasks that must not run. */
+  reconcile?(ended: readonly TaskRow[]): Promise<void>;
+  /** Set while the driver cannot observe its tasks, with the cause. */
+  readonly lostReason?: string | undefined;
   /** Returns the optional features that the driver lacks on this node. Polled periodically. */
   missingCapabilities?(): Promise<MissingCapabilities>;
 }

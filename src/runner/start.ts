@@ -1,9 +1,12 @@
+import { setMaxListeners } from "node:events";
+import { resolve } from "node:path";
 import type { Scope } from "../base/scope.ts";
 import { Engine, engineOf, validateDockerHost } from "../docker/index.ts";
 import { isProcessImage, type LogLine, type MissingCapabilities, type NodeDescription, type TaskLogOptions, type TaskRow } from "../model/index.ts";
 import type { Logger, RealPlatform } from "../platform/index.ts";
 import { Description } from "./description.ts";
 import { EngineDriver } from "./engine/driver.ts";
+import { FormerNodes } from "./engine/former-nodes.ts";
 import { EngineMonitor } from "./engine/monitor.ts";
 import { TaskFault } from "./fault.ts";
 import { TaskFiles } from "./payloads.ts";
@@ -67,6 +70,8 @@ const NO_ENGINE = "The agent is configured without a container engine; set engin
 export function startRunner(scope: Scope, options: RunnerOptions): Runner {
   const { platform, logger, nodeId, port, registrations, spareSandboxes = 0, tls = () => undefined } = options;
   const { clock } = platform;
+  // Every task that waits for a retry listens to this signal.
+  setMaxListeners(0, scope.signal);
   const reporter = new Reporter({ nodeId, port, clock, logger, signal: scope.signal });
   const engineError = options.engine === undefined ? NO_ENGINE : validateDockerHost(options.engine);
   if (options.engine !== undefined && engineError !== undefined) logger.warn("Cannot run containers", { reason: engineError });
@@ -74,10 +79,22 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
   const monitor = engine && new EngineMonitor(scope, { engine, clock, logger });
   const node = (): Promise<NodeDescription> => description.current();
   const taskFiles = new TaskFiles(platform.privateFiles, { nodeId, onDisk: `${options.folder}/files` });
+  const formerNodes = engine && new FormerNodes({ engine, logger, nodeId, owner: resolve(options.folder), platform });
   const containers =
-    engine === undefined
+    engine === undefined || monitor === undefined || formerNodes === undefined
       ? undefined
-      : new EngineDriver(scope, { engine, nodeId, clock, logger, files: taskFiles, node, spareSandboxes, sharedNetworks: options.sharedNetworks });
+      : new EngineDriver(scope, {
+          engine,
+          monitor,
+          formerNodes,
+          nodeId,
+          clock,
+          logger,
+          files: taskFiles,
+          node,
+          spareSandboxes,
+          sharedNetworks: options.sharedNetworks,
+        });
   const processes =
     options.processes === undefined
       ? undefined
@@ -108,6 +125,7 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
     drivers: [containers, processes].filter((driver) => driver !== undefined),
     driverOf,
   });
+  monitor?.onChange(() => tasks.reconcile());
   return {
     get idle() {
       return tasks.idle;
@@ -118,9 +136,13 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
         .filter((task) => ("taskId" in of ? task.id === of.taskId : task.serviceId === of.serviceId))
         .map((task) => ({ taskId: task.id, lines: driverOf(task).logs(task, wish, signal) })),
     removeAll: async () => {
-      await tasks.removeAll();
-      await containers?.removeSandboxes();
+      const hadContainers = tasks.all().some((task) => !isProcess(task));
+      const isComplete = await tasks.removeAll();
+      if (isComplete) await containers?.removeSandboxes();
       await taskFiles.removeAll();
+      if (isComplete || !hadContainers) return;
+      logger.warn("Cannot remove the containers of this node while its engine is unavailable");
+      await formerNodes?.recordOwner();
     },
   };
 }

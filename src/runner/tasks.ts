@@ -1,11 +1,11 @@
 import { passBugs } from "../base/assert.ts";
 import { messageOf } from "../base/errors.ts";
 import type { Scope } from "../base/scope.ts";
-import { type Assignments, type TaskRow, usedBy } from "../model/index.ts";
+import { type Assignments, type TaskRow, type TaskStatus, usedBy } from "../model/index.ts";
 import { type Clock, type Logger, pause } from "../platform/index.ts";
 import { TaskController } from "./controller.ts";
 import { isPassing } from "./fault.ts";
-import { RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
+import { RECONCILE_INTERVAL_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
 import type { Driver, Registrations, RunnerPort, Work } from "./ports.ts";
 import type { Reporter } from "./reporter.ts";
 import { isFinal, isPast } from "./steps.ts";
@@ -34,6 +34,8 @@ export class Tasks {
   /** Tasks whose records are gone and whose remains are being taken away. */
   readonly #removing = new Set<string>();
   #usedNetworks: ReadonlySet<string> = new Set();
+  /** The reconciliation in progress, by driver: a hung driver must not hold up the others. */
+  readonly #reconciling = new Map<Driver, Promise<void>>();
   #told = false;
   #ending = false;
 
@@ -41,15 +43,41 @@ export class Tasks {
     this.#with = options;
     this.#scope = scope;
     scope.spawn("assignments", (signal) => this.#follow(signal));
+    scope.spawn("task reconciliation", async (signal) => {
+      while (!signal.aborted) {
+        await pause(options.clock, RECONCILE_INTERVAL_MS, signal);
+        this.reconcile();
+      }
+    });
     scope.defer(() => this.#letGo());
   }
 
-  /** Ends all tasks and takes away what is left of them: for a node that leaves its cluster. None is begun any more. Call it before the scope closes. */
-  async removeAll(): Promise<void> {
+  /**
+   * Stops and removes all tasks, and starts no others. Does not wait for an unavailable engine:
+   * reconciliation removes its containers when it recovers. Call this before the scope closes.
+   * Returns whether everything was removed.
+   */
+  async removeAll(): Promise<boolean> {
     this.#ending = true;
     this.#usedNetworks = new Set();
     await Promise.all([...this.#running.keys()].map((id) => this.#remove(id)));
-    await Promise.all(this.#with.drivers.map((driver) => driver.keepNetworks(this.#usedNetworks)));
+    const results = await Promise.all(this.#with.drivers.map((driver) => this.#until("remove tasks", () => this.#reconcileDriver(driver))));
+    return results.every((isDone) => isDone);
+  }
+
+  /** Starts to bring each driver in line with the assignments, once those are known. */
+  reconcile(): void {
+    if (!(this.#told || this.#ending) || this.#scope.closed) return;
+    const onError = (error: unknown): void => this.#logFailure("reconcile tasks", error);
+    for (const { controller } of this.#running.values()) controller.checkDriver().catch(onError);
+    for (const driver of this.#with.drivers) {
+      if (this.#reconciling.has(driver)) continue;
+      const done = this.#reconcileDriver(driver).catch(onError);
+      this.#reconciling.set(
+        driver,
+        done.finally(() => this.#reconciling.delete(driver)),
+      );
+    }
   }
 
   /** Whether none runs or is about to. Nobody knows before the servers have told what there is. */
@@ -65,7 +93,6 @@ export class Tasks {
   async #follow(signal: AbortSignal): Promise<void> {
     const { port, logger, clock } = this.#with;
     let index = 0;
-    let strangers = true;
     for (let waitMs = RETRY_MIN_MS; !signal.aborted; ) {
       try {
         const { value, meta } = await port.assignments(index, signal);
@@ -78,9 +105,9 @@ export class Tasks {
           await pause(clock, RETRY_MAX_MS, signal);
           continue;
         }
+        const isFirst = !this.#told;
         this.#take(value, delta);
-        if (strangers) for (const driver of this.#with.drivers) void this.#until("list tasks", () => this.#removeStrangers(driver));
-        strangers = false;
+        if (isFirst) this.reconcile();
       } catch (error) {
         if (signal.aborted) return;
         logger.debug("Cannot learn what to run yet", { error: messageOf(error) });
@@ -128,7 +155,8 @@ export class Tasks {
     if (this.#ending || this.#removing.has(id)) return;
     const { clock, logger, registrations } = this.#with;
     const driver = this.#with.driverOf(work.task);
-    const controller = new TaskController(work, { clock, logger, registrations, driver, onStatus: (status) => this.#with.reporter.status(id, status) });
+    const onStatus = (status: TaskStatus): void => this.#with.reporter.status(id, status);
+    const controller = new TaskController(work, { clock, logger, registrations, driver, onStatus, isInherited: !this.#told });
     const ended = controller.run().catch((error: unknown) => {
       passBugs(error);
       logger.error("Stopped watching a task", { task: id, error: messageOf(error) });
@@ -149,31 +177,44 @@ export class Tasks {
     this.#keepNetworks(); // one that it was the last to use can go now
   }
 
-  /** What an earlier life of this agent has left, and nobody wants any more. */
-  async #removeStrangers(driver: Driver): Promise<void> {
-    for (const id of await driver.existing()) {
-      if (this.#running.has(id) || this.#removing.has(id)) continue;
-      this.#with.logger.info("Removing a task that is no longer assigned to this node", { task: id });
-      void this.#until(`remove task ${id}`, () => driver.remove(id));
-    }
+  async #reconcileDriver(driver: Driver): Promise<void> {
+    const controllers = [...this.#running.values()].map(({ controller }) => controller);
+    await driver.reconcile?.(controllers.filter(({ status }) => isFinal(status.state)).map(({ work }) => work.task));
+    await this.#removeUnassigned(driver);
   }
 
-  /** Tries something until it works or the agent stops. */
-  async #until(what: string, run: () => Promise<void>): Promise<void> {
+  /** Removes leftover tasks, such as those of an earlier run of the agent, and their networks. */
+  async #removeUnassigned(driver: Driver): Promise<void> {
+    const unassigned = (await driver.existing()).filter((id) => !this.#running.has(id) && !this.#removing.has(id));
+    for (const id of unassigned) this.#with.logger.info("Removing a task that is no longer assigned to this node", { task: id });
+    await Promise.all(unassigned.map((id) => driver.remove(id)));
+    await driver.keepNetworks(this.#usedNetworks);
+  }
+
+  /** Retries until `run` succeeds, and returns `true`. Gives up if the agent stops or leaves. */
+  async #until(action: string, run: () => Promise<void>): Promise<boolean> {
     for (let waitMs = RETRY_MIN_MS; ; waitMs = Math.min(2 * waitMs, RETRY_MAX_MS)) {
       try {
         await run();
-        return;
+        return true;
       } catch (error) {
-        if (this.#scope.closed) return;
-        this.#with.logger[isPassing(error) ? "debug" : "warn"](`Cannot ${what} yet`, { error: messageOf(error) });
+        if (this.#scope.closed) return false;
+        this.#logFailure(action, error);
+        if (this.#ending && (isPassing(error) || waitMs === RETRY_MAX_MS)) return false;
         await pause(this.#with.clock, waitMs, this.#scope.signal);
       }
     }
   }
 
+  #logFailure(action: string, error: unknown): void {
+    passBugs(error);
+    // The engine monitor logs an outage once.
+    this.#with.logger[isPassing(error) ? "debug" : "warn"](`Cannot ${action} yet`, { error: messageOf(error) });
+  }
+
   async #letGo(): Promise<void> {
     for (const { controller } of this.#running.values()) controller.letGo();
     await Promise.all([...this.#running.values()].map(({ ended }) => ended));
+    await Promise.all(this.#reconciling.values());
   }
 }

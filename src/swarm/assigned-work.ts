@@ -1,4 +1,4 @@
-import { KvorumError } from "../base/errors.ts";
+import { unlessAborted } from "../base/abort.ts";
 import { type Assignments, type Backend, heldIn, type Read, type TaskRow, withChanges, withDelta } from "../model/index.ts";
 import { type Clock, pause } from "../platform/index.ts";
 import { assignments } from "./node-calls.ts";
@@ -57,13 +57,4 @@ export class AssignedWork {
     const whole = value.delta === undefined ? withChanges(known, value) : withDelta(known, value, this.#byId);
     return whole && { value: whole, meta };
   }
-}
-
-function unlessAborted<T>(result: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(new KvorumError("unavailable", "Nobody waits for the assignments any more"));
-    if (signal.aborted) abort();
-    signal.addEventListener("abort", abort, { once: true });
-    result.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
-  });
 }

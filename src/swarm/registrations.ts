@@ -1,15 +1,13 @@
 import { NO_CHECK } from "../agent/index.ts";
 import { passBugs } from "../base/assert.ts";
 import { messageOf } from "../base/errors.ts";
-import type { CheckDefinition, ServiceDefinition, TaskRow } from "../model/index.ts";
+import { type CheckDefinition, isSwarmId, type LocalService, type ServiceDefinition, type TaskRow } from "../model/index.ts";
 import type { RunningClient, RunningNode } from "../node/index.ts";
 import type { Clock, Logger } from "../platform/index.ts";
 import type { Registrations, TaskInstance } from "../runner/index.ts";
 import { drainMsOf } from "../traffic/index.ts";
 import { RETIRE_PIECE_MS } from "./limits.ts";
 
-/** Says of a registration that it is a task's. */
-const TASK_MARK = "service-id";
 /** A hundred years: nobody has to repeat that a task is well. */
 const FOR_EVER_MS = 100 * 365 * 86_400_000;
 
@@ -26,7 +24,7 @@ export class TaskRegistrations implements Registrations {
   }
 
   register(instance: TaskInstance): void {
-    this.#agent.local?.registerService(definitionOf(instance), { replaceExistingChecks: true }).catch((error: unknown) => {
+    this.#agent.local?.registerService(definitionOf(instance), { replaceExistingChecks: true, isTask: true }).catch((error: unknown) => {
       passBugs(error);
       this.#logger.warn("Cannot register a task", { task: instance.id, error: messageOf(error) });
     });
@@ -52,9 +50,17 @@ export class TaskRegistrations implements Registrations {
 
   /** Takes out tasks that are not this node's any more: they were removed while the agent was down. */
   async keepOnly(taskIds: ReadonlySet<string>): Promise<void> {
-    const gone = this.#agent.local?.services().filter(({ id, meta }) => meta?.[TASK_MARK] !== undefined && !taskIds.has(id)) ?? [];
+    const { local } = this.#agent;
+    const tasks = local?.services().filter((service) => local.isTask(service.id) ?? looksLikeTask(service)) ?? [];
+    const gone = tasks.filter(({ id }) => !taskIds.has(id));
     await Promise.all(gone.map(({ id }) => this.deregister(id)));
   }
+}
+
+/** Recognizes the registration of a task from a version that did not record who registered it. */
+function looksLikeTask({ id, meta }: LocalService): boolean {
+  const { "service-id": serviceId = "", slot = "", ...others } = meta ?? {};
+  return isSwarmId(id) && isSwarmId(serviceId) && /^\d+$/.test(slot) && Object.keys(others).every((key) => /^port-\d+$/.test(key));
 }
 
 /** Whoever runs the task asks it how it is, and takes it out when it is ill: while it is there, the check passes. */

@@ -84,8 +84,10 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     port: {
       assignments: async (minIndex, signal) => {
         const answer = await work.read(minIndex, signal);
-        if (!compared && answer.value.node !== undefined) await registrations.keepOnly(runningIn(answer.value.tasks));
-        compared = true;
+        if (!compared && answer.value.node !== undefined) {
+          await registrations.keepOnly(runningIn(answer.value.tasks));
+          compared = true;
+        }
         traffic.names.clients = answer.value.tasks;
         return ending ? never(signal) : answer;
       },
@@ -127,6 +129,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
       ending = true;
       overlay?.stopOffering();
       await runner.removeAll();
+      await registrations.keepOnly(new Set());
       await platform.files.remove(folder);
     },
   };

@@ -29,7 +29,10 @@ describe("a task that cannot be stopped", () => {
     const registrations = { register: () => undefined, deregister: async () => undefined, retire: async () => undefined };
     const one = task({ Image: "a" });
     const onStatus = ({ state }: TaskStatus): void => void states.push(state);
-    const controller = new TaskController({ task: one, assigned }, { clock: realClock, logger: log, driver: driver as Driver, registrations, onStatus });
+    const controller = new TaskController(
+      { task: one, assigned },
+      { clock: realClock, logger: log, driver: driver as Driver, registrations, onStatus, isInherited: false },
+    );
     const running = controller.run();
     await until("it runs", () => states.includes("running"));
     controller.update({ task: { ...one, desiredState: "shutdown" }, assigned });

@@ -20,6 +20,17 @@ export class MockEngine implements AsyncDisposable {
   readonly calls: string[] = [];
   /** It makes and starts no container before so many requests of the kind have come. */
   together = 1;
+  /** While set, it accepts connections but sends no responses or events. */
+  isHung = false;
+  /** While set, it rejects every request except a ping, as an authorization plugin would. */
+  isForbidden = false;
+  /** Whether it has the image that is asked for. */
+  hasImage = true;
+  pulls = 0;
+  onPull: (response: ServerResponse) => void = (response) => {
+    this.hasImage = true;
+    response.end();
+  };
   readonly url: string;
   readonly #held = new Map<string, (() => void)[]>();
   readonly #listeners = new Set<ServerResponse>();
@@ -32,11 +43,20 @@ export class MockEngine implements AsyncDisposable {
   static async start(folder: string): Promise<MockEngine> {
     const path = join(folder, "engine.sock");
     const engine = new MockEngine(path);
-    await new Promise<void>((resolve) => engine.#server.listen(path, resolve));
+    await engine.listen();
     return engine;
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  listen(): Promise<void> {
+    return new Promise((resolve) => this.#server.listen(this.url.slice("unix://".length), resolve));
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Stops serving. The containers remain. */
+  async close(): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     this.#server.closeAllConnections();
     await closed;
@@ -57,6 +77,7 @@ export class MockEngine implements AsyncDisposable {
   }
 
   tell(event: JsonObject): void {
+    if (this.isHung) return;
     for (const listener of this.#listeners) listener.write(`${JSON.stringify(event)}\n`);
   }
 
@@ -64,6 +85,12 @@ export class MockEngine implements AsyncDisposable {
     const url = new URL((request.url ?? "").replace(/^\/v[\d.]+/, ""), "http://engine");
     const chunks: Buffer[] = [];
     for await (const chunk of request as AsyncIterable<Buffer>) chunks.push(chunk);
+    if (this.isHung) return;
+    if (this.isForbidden && url.pathname !== "/_ping") return void response.writeHead(403).end('{"message":"access denied"}');
+    if (url.pathname === "/images/create") {
+      this.pulls++;
+      return this.onPull(response);
+    }
     if (url.pathname === "/events") {
       response.writeHead(200).flushHeaders();
       this.#listeners.add(response);
@@ -74,6 +101,14 @@ export class MockEngine implements AsyncDisposable {
     const body = chunks.length === 0 ? {} : parseJson(Buffer.concat(chunks).toString());
     const [status, answer] = this.#answer(request.method ?? "", url, isJsonObject(body) ? body : {});
     response.writeHead(status, { "Api-Version": "1.41" }).end(answer === undefined ? undefined : JSON.stringify(answer));
+  }
+
+  #list(filters: string | null): readonly JsonObject[] {
+    const { label = [] } = JSON.parse(filters ?? "{}") as { readonly label?: readonly string[] };
+    const matches = (labels: JsonObject): boolean =>
+      label.map((filter) => filter.split("=")).every(([key = "", value]) => key in labels && (value === undefined || labels[key] === value));
+    const found = [...this.containers].filter(([, { labels }]) => matches(labels));
+    return found.map(([name, { labels, state }]) => ({ Id: name, Names: [`/${name}`], Labels: labels, State: state }));
   }
 
   #gathered(action: string): Promise<void> {
@@ -89,13 +124,15 @@ export class MockEngine implements AsyncDisposable {
     const [, kind, given = "", action = ""] = pathname.split("/");
     if (kind === "networks") return [200, given === "" ? this.networks : this.networks.find(({ Name }) => Name === given)];
     if (kind === "plugins") return [200, this.plugins];
+    if (kind === "images") return [this.hasImage ? 200 : 404, {}];
     if (kind !== "containers") return [200, {}];
     const name = searchParams.get("name") ?? given;
     this.calls.push(`${method} ${given === "create" || given === "json" ? given : `* ${action}`.trim()}`);
-    if (given === "json") return [200, [...[...this.containers].map(([id, { labels }]) => ({ Id: id, Labels: labels })), ...this.others]];
+    if (given === "json") return [200, [...this.#list(searchParams.get("filters")), ...this.others]];
     const other = this.others.find(({ Id }) => Id === given);
     if (other !== undefined) return [200, other];
     if (given === "create") {
+      if (!this.hasImage) return [404, { message: `No such image: ${String(body["Image"])}` }];
       if (this.containers.has(name)) return [409, { message: "the name is in use" }];
       this.containers.set(name, { labels: isJsonObject(body["Labels"]) ? body["Labels"] : {}, state: "created", exitCode: 0 });
       return [201, { Id: name }];

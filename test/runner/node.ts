@@ -1,5 +1,5 @@
 import { Scope } from "../../src/base/scope.ts";
-import { realPlatform } from "../../src/platform/index.ts";
+import { type Clock, realPlatform } from "../../src/platform/index.ts";
 import { type Runner, type RunnerOptions, startRunner, type TaskInstance } from "../../src/runner/index.ts";
 import { NODE, type Servers } from "./servers.ts";
 
@@ -17,11 +17,18 @@ export class TestNode implements AsyncDisposable {
   readonly log: string[] = [];
   readonly runner: Runner;
 
-  constructor(port: Servers, options: Pick<RunnerOptions, "engine" | "folder" | "sharedNetworks" | "spareSandboxes"> & { readonly processes?: boolean }) {
+  constructor(
+    port: Servers,
+    options: Pick<RunnerOptions, "engine" | "folder" | "sharedNetworks" | "spareSandboxes"> & {
+      readonly processes?: boolean;
+      readonly clock?: Clock;
+      readonly nodeId?: string;
+    },
+  ) {
     const platform = realPlatform(this.scope, { log: { level: "debug", write: (line) => this.log.push(line) } });
     this.runner = startRunner(this.scope, {
-      nodeId: NODE,
-      platform,
+      nodeId: options.nodeId ?? NODE,
+      platform: { ...platform, clock: options.clock ?? platform.clock },
       logger: platform.log.logger.named("runner"),
       port,
       registrations: {

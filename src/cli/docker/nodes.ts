@@ -2,7 +2,7 @@ import { BadRequestError } from "../../base/errors.ts";
 import type { JsonObject } from "../../base/json.ts";
 import type { DockerCall, DockerCommand } from "./command.ts";
 import { filtersIn, LIST_FLAGS, printList } from "./format.ts";
-import { numberIn, objectIn, textIn } from "./json.ts";
+import { listIn, numberIn, objectIn, textIn } from "./json.ts";
 import { prettyNode } from "./pretty/node.ts";
 import { capital, compareNaturally } from "./shown.ts";
 import { pairsOf } from "./spec/values.ts";
@@ -25,9 +25,13 @@ export const nodeList: DockerCommand = {
   least: 0,
   most: 0,
   async run(call) {
-    const nodes = await call.api.list("/nodes", { filters: filtersIn(call.flags) });
+    const nodes = await call.api.list("/nodes", { filters: filtersIn(call.flags), query: { capabilities: 1 } });
     const self = await selfOf(call);
     const isTable = call.flags.string("format", "table").startsWith("table") && !call.flags.bool("quiet");
+    // Process tasks are disabled by default, which alone is no reason to differ from Docker's table.
+    const isDegraded = nodes.some((node) => listIn(node, "MissingCapabilities").some((missing) => textIn(missing, "Name") !== "processes"));
+    const format = call.flags.string("format");
+    const showsUnavailable = format === "" || format === "table" ? isDegraded : format.includes(".Unavailable");
     const rows = nodes.map((node) => {
       const id = textIn(node, "ID");
       return {
@@ -39,6 +43,7 @@ export const nodeList: DockerCommand = {
         ManagerStatus: managerStatus(node),
         EngineVersion: textIn(node, "Description.Engine.EngineVersion"),
         TLSStatus: textIn(node, "Description.TLSInfo.TrustRoot") === "" ? "Unknown" : "Ready",
+        ...(showsUnavailable && { Unavailable: formatMissingCapabilities(node) }),
       };
     });
     printList(
@@ -52,6 +57,7 @@ export const nodeList: DockerCommand = {
           Availability: "AVAILABILITY",
           ManagerStatus: "MANAGER STATUS",
           EngineVersion: "ENGINE VERSION",
+          ...(showsUnavailable && { Unavailable: "UNAVAILABLE" }),
         },
         hidden: { Self: "SELF", TLSStatus: "TLS STATUS" },
       },
@@ -59,6 +65,15 @@ export const nodeList: DockerCommand = {
     return 0;
   },
 };
+
+/** Lists the capabilities that a node lacks, with the cause of an unusable engine. */
+function formatMissingCapabilities(node: JsonObject): string {
+  const names = listIn(node, "MissingCapabilities").map((missing) => {
+    const name = textIn(missing, "Name");
+    return name === "containers" ? `${name} (${textIn(missing, "Reason")})` : name;
+  });
+  return names.join(", ");
+}
 
 function managerStatus(node: JsonObject): string {
   return objectIn(node, "ManagerStatus")["Leader"] === true ? "Leader" : capital(textIn(node, "ManagerStatus.Reachability"));

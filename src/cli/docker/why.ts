@@ -2,6 +2,9 @@ import { isJsonObject, type JsonObject, type JsonValue } from "../../base/json.t
 import type { DockerCommand } from "./command.ts";
 import { listIn, numberIn, textIn } from "./json.ts";
 
+/** Number of task names that precede a shared explanation. */
+const MAX_MERGED_NAMES = 3;
+
 export const why: DockerCommand = {
   usage: "why [OPTIONS] SERVICE[:PORT]|TASK|NODE",
   help: `Explains why tasks are where they are, or why they are not running, and where ports lead
@@ -33,11 +36,28 @@ function lines(told: JsonObject): readonly string[] {
   const omitted = numberIn(told, "omitted");
   return [
     `${textIn(told, "name")}: ${textIn(told, "summary")}`,
-    ...(textIn(told, "kind") === "task"
-      ? tasks.flatMap(remedies)
-      : tasks.flatMap((task) => [`  ${textIn(task, "name")}  ${textIn(task, "text")}`, ...remedies(task)])),
+    ...(textIn(told, "kind") === "task" ? tasks.flatMap(remedies) : mergeRepeats(tasks)),
     ...(omitted === 0 ? [] : [`  … and ${omitted} more`]),
   ];
+}
+
+/** Formats the tasks, printing an explanation once for all tasks that share it and do not run. */
+function mergeRepeats(tasks: readonly JsonObject[]): readonly string[] {
+  const groups = new Map<string, { readonly task: JsonObject; readonly names: string[] }>();
+  for (const [index, task] of tasks.entries()) {
+    const isDistinct = textIn(task, "state") === "running";
+    const key = isDistinct ? String(index) : JSON.stringify([textIn(task, "text"), remedies(task)]);
+    const group = groups.get(key) ?? { task, names: [] };
+    group.names.push(textIn(task, "name"));
+    groups.set(key, group);
+  }
+  return [...groups.values()].flatMap(({ task, names }) => [`  ${summarizeNames(names)}  ${textIn(task, "text")}`, ...remedies(task)]);
+}
+
+function summarizeNames(names: readonly string[]): string {
+  const distinct = [...new Set(names)];
+  const shown = distinct.slice(0, MAX_MERGED_NAMES).join(", ") + (distinct.length > MAX_MERGED_NAMES ? ", …" : "");
+  return names.length > Math.min(distinct.length, MAX_MERGED_NAMES) ? `${shown} (${names.length} tasks)` : shown;
 }
 
 function remedies(task: JsonValue): readonly string[] {

@@ -1,4 +1,4 @@
-import { passBugs } from "../../base/assert.ts";
+import { unlessAborted } from "../../base/abort.ts";
 import { messageOf } from "../../base/errors.ts";
 import type { Scope } from "../../base/scope.ts";
 import { type Engine, EngineFault } from "../../docker/index.ts";
@@ -12,9 +12,11 @@ import { type Payload, payloadsOf, type TaskFiles } from "../payloads.ts";
 import type { Driver, Ending, Facts, SharedNetworks, Work } from "../ports.ts";
 import { AttachedNames } from "./attached-names.ts";
 import { containerOf } from "./container.ts";
+import type { FormerNodes } from "./former-nodes.ts";
 import { Images } from "./images.ts";
 import { type Inspected, inspectedOf } from "./inspected.ts";
 import { containerLogs } from "./logs.ts";
+import type { EngineMonitor } from "./monitor.ts";
 import { EngineNetworks } from "./networks.ts";
 import { removePayloadWriter, writeThroughEngine } from "./payload-writer.ts";
 import { fitsSandbox, Sandboxes } from "./sandboxes.ts";
@@ -22,6 +24,8 @@ import { type Changes, ContainerWatch } from "./watch.ts";
 
 export interface EngineDriverOptions {
   readonly engine: Engine;
+  readonly monitor: EngineMonitor;
+  readonly formerNodes: FormerNodes;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly nodeId: string;
@@ -47,7 +51,7 @@ export class EngineDriver implements Driver {
     this.#engine = options.engine;
     this.#watch = new ContainerWatch(scope, { ...options, taskIn: (sandbox) => this.#sandboxes.taskIn(sandbox) });
     this.#sandboxes = new Sandboxes(scope, { ...options, watch: this.#watch });
-    this.#images = new Images(options.engine);
+    this.#images = new Images(options);
     this.#networks = new EngineNetworks(scope, options);
     const { sharedNetworks } = options;
     if (sharedNetworks !== undefined) new AttachedNames(scope, { ...options, sharedNetworks });
@@ -56,6 +60,9 @@ export class EngineDriver implements Driver {
   async prepare(work: Work, signal: AbortSignal): Promise<void> {
     const { task } = work;
     const { spec } = expanded(task, await this.#with.node());
+    // Former containers may hold the ports, addresses and volumes of this task.
+    await unlessAborted(this.#with.formerNodes.removeContainers(), signal);
+    const pullError = await this.#images.pullFor(task, spec.Image ?? "", signal);
     const sandbox = fitsSandbox(task, spec) ? await this.#sandboxes.take(task.id) : undefined;
     const attachments = { ...(await this.#networks.attach(work)), ...(sandbox !== undefined && { mode: `container:${sandbox}` }) };
     const payloads = payloadsOf(spec);
@@ -64,7 +71,7 @@ export class EngineDriver implements Driver {
     for (const { file } of payloads) await this.#with.files.touch(task.id, file);
     const folder = await this.#with.files.folderOf(task.id);
     const binds = payloads.map((payload) => ({ Type: "bind", Source: `${folder}/${payload.file}`, Target: targetOf(payload), ReadOnly: true }));
-    await this.#create(task, { body: containerOf(task, { spec, binds, attachments }), image: spec.Image ?? "", signal });
+    await this.#create(task, { body: containerOf(task, { spec, binds, attachments }), pullError, signal });
     for (const [name, endpoint] of attachments.endpoints.slice(1)) {
       const body = { Container: taskName(task), EndpointConfig: endpoint };
       await refused(() => this.#engine.ask({ method: "POST", path: `/networks/${encodeURIComponent(name)}/connect`, body, signal }), { but: [403] }); // 403: it is connected already
@@ -128,7 +135,9 @@ export class EngineDriver implements Driver {
 
   async remove(taskId: string): Promise<void> {
     this.#fresh.delete(taskId);
-    for (const { id, sandbox } of await this.#watch.list(taskId)) {
+    for (const { id, sandbox, isRunning } of await this.#watch.list(taskId)) {
+      // A leftover gets the engine's default grace period; the forced removal covers a failure.
+      if (isRunning) await this.#engine.call({ method: "POST", path: `/containers/${id}/stop` });
       if (sandbox !== undefined) this.#sandboxes.adopt(taskId, sandbox);
       await refused(() => this.#engine.ask({ method: "DELETE", path: `/containers/${id}?force=1&v=1` }), { but: [404, 409] }); // gone, or going
     }
@@ -146,33 +155,39 @@ export class EngineDriver implements Driver {
     return (await this.#watch.list()).map(({ taskId }) => taskId);
   }
 
+  async reconcile(ended: readonly TaskRow[]): Promise<void> {
+    await this.#with.formerNodes.removeContainers();
+    const containers = await this.#watch.list();
+    const running = new Set(containers.filter(({ isRunning }) => isRunning).map(({ taskId }) => taskId));
+    // Covers an exit whose event was lost.
+    this.#watch.notifyAll(running);
+    const revived = ended.filter(({ id }) => running.has(id));
+    for (const { id } of revived) this.#with.logger.info("Stopping the container of a task that has ended", { task: id });
+    await Promise.all(revived.map((task) => this.#end(task)));
+  }
+
+  get lostReason(): string | undefined {
+    const { outage } = this.#with.monitor;
+    return outage?.isLost === true ? outage.reason : undefined;
+  }
+
   async keepNetworks(ids: ReadonlySet<string>): Promise<void> {
     await this.#networks.keepOnly(ids);
   }
 
-  /** Makes the container. Where the engine has no such image it is fetched; when that fails, the task says why. */
+  /** Creates the container. `pullError` explains why the engine does not have the image. */
   async #create(
     task: TaskRow,
-    { body, image, signal }: { readonly body: ReturnType<typeof containerOf>; readonly image: string; readonly signal: AbortSignal },
+    { body, pullError, signal }: { readonly body: ReturnType<typeof containerOf>; readonly pullError: Error | undefined; readonly signal: AbortSignal },
   ): Promise<void> {
     const call = { method: "POST", path: `/containers/create?name=${encodeURIComponent(taskName(task))}`, body, signal };
-    const create = async (): Promise<void> => {
-      const made = await refused(() => this.#engine.ask(call), { but: [409] }); // the name is taken: it was made before
-      if (made !== undefined) this.#fresh.add(task.id);
-    };
     try {
-      await create();
+      // 409: an earlier attempt has created it.
+      const created = await refused(() => this.#engine.ask(call), { but: [409] });
+      if (created !== undefined) this.#fresh.add(task.id);
     } catch (error) {
-      if (!isStatus(error, 404)) throw error;
-      try {
-        await this.#images.pull(image, task.spec.ContainerSpec?.PullOptions?.RegistryAuth ?? "");
-      } catch (fault) {
-        passBugs(fault);
-        this.#with.logger.warn("Cannot pull an image", { image, error: messageOf(fault) });
-        if (isStatus(fault, 503)) throw fault;
-        throw new TaskFault(`${messageOf(error)}; it cannot be pulled: ${messageOf(fault)}`, { cause: fault });
-      }
-      await create();
+      if (pullError === undefined || !isStatus(error, 404)) throw error;
+      throw new TaskFault(`${messageOf(error)}; it cannot be pulled: ${pullError.message}`, { cause: pullError });
     }
   }
 

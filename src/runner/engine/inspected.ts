@@ -1,5 +1,6 @@
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../base/json.ts";
 import type { PortConfig } from "../../model/index.ts";
+import { LABEL_SANDBOX, LABEL_TASK_ID } from "../names.ts";
 import type { Facts } from "../ports.ts";
 
 /** What of `GET /containers/ID/json` matters for a task. */
@@ -47,6 +48,22 @@ export function inspectedOf(container: JsonObject): Inspected {
 /** The container whose network another one has joined; lists tell it too. */
 export function sandboxOf(container: JsonObject): string | undefined {
   return /^container:(.+)$/.exec(String(objectIn(container, "HostConfig")["NetworkMode"]))?.[1];
+}
+
+/**
+ * Returns the task of a listed container. The name must match the label, because containers also
+ * inherit labels from an image that `docker commit` made of a task.
+ */
+export function taskIdOf(container: JsonObject): string | undefined {
+  const taskId = objectIn(container, "Labels")[LABEL_TASK_ID];
+  const names = container["Names"];
+  if (typeof taskId !== "string" || !isJsonArray(names)) return undefined;
+  return names.some((name) => String(name).endsWith(`.${taskId}`)) ? taskId : undefined;
+}
+
+export function isSandbox(container: JsonObject): boolean {
+  const labels = objectIn(container, "Labels");
+  return LABEL_SANDBOX in labels && !(LABEL_TASK_ID in labels);
 }
 
 /** On the engine's own bridge, or on the first network that has given it one. */

@@ -7,8 +7,8 @@ import type { ContainerSpec, TaskRow } from "../../model/index.ts";
 import { type Clock, type Logger, pause } from "../../platform/index.ts";
 import { isPassing } from "../fault.ts";
 import { SANDBOX_CALM_MS, SANDBOX_RETRY_MS } from "../limits.ts";
-import { LABEL_NODE_ID, LABEL_SANDBOX, LABEL_TASK_ID } from "../names.ts";
-import { type Inspected, inspectedOf, objectIn, sandboxOf } from "./inspected.ts";
+import { LABEL_NODE_ID, LABEL_SANDBOX } from "../names.ts";
+import { type Inspected, inspectedOf, isSandbox, sandboxOf } from "./inspected.ts";
 import type { ContainerWatch } from "./watch.ts";
 
 export interface SandboxOptions {
@@ -189,9 +189,4 @@ export class Sandboxes {
 
 function idOf(container: JsonObject): string {
   return String(container["Id"]);
-}
-
-function isSandbox(container: JsonObject): boolean {
-  const labels = objectIn(container, "Labels");
-  return LABEL_SANDBOX in labels && !(LABEL_TASK_ID in labels);
 }

@@ -3,7 +3,7 @@ import type { Scope } from "../../base/scope.ts";
 import { type Engine, followEvents } from "../../docker/index.ts";
 import type { Clock, Logger } from "../../platform/index.ts";
 import { LABEL_NODE_ID, LABEL_SANDBOX, LABEL_TASK_ID } from "../names.ts";
-import { objectIn, sandboxOf } from "./inspected.ts";
+import { sandboxOf, taskIdOf } from "./inspected.ts";
 
 export interface WatchOptions {
   readonly engine: Engine;
@@ -12,6 +12,13 @@ export interface WatchOptions {
   readonly nodeId: string;
   /** The task that uses a sandbox. */
   taskIn(sandbox: string): string | undefined;
+}
+
+export interface TaskContainer {
+  readonly id: string;
+  readonly taskId: string;
+  readonly isRunning: boolean;
+  readonly sandbox: string | undefined;
 }
 
 /** The containers of this node's tasks: which there are, and when something happens to one. */
@@ -33,9 +40,7 @@ export class ContainerWatch {
           else for (const key of [LABEL_SANDBOX, options.taskIn(id) ?? ""]) this.tell(key);
         },
         // Whatever happened while nobody listened: each task looks for itself.
-        onConnected: () => {
-          for (const followers of this.#followers.values()) for (const changes of followers) changes.tell();
-        },
+        onConnected: () => this.notifyAll(),
         onLost: (error) => logger.debug("The Docker Engine is not heard any more", { error: String(error) }),
       }),
     );
@@ -56,14 +61,19 @@ export class ContainerWatch {
     for (const changes of this.#followers.get(taskId) ?? []) changes.tell(exitCode);
   }
 
-  /** Containers of this node's tasks, running or not; with an id only those of this task. */
-  async list(taskId?: string): Promise<readonly { readonly id: string; readonly taskId: string; readonly sandbox: string | undefined }[]> {
+  /** Lists the containers of this node's tasks, running or not, or only those of one task. */
+  async list(taskId?: string): Promise<readonly TaskContainer[]> {
     const all = await this.all(undefined, taskId === undefined ? LABEL_TASK_ID : `${LABEL_TASK_ID}=${taskId}`);
-    return all.map((container) => ({
-      id: String(container["Id"]),
-      taskId: String(objectIn(container, "Labels")[LABEL_TASK_ID]),
-      sandbox: sandboxOf(container),
-    }));
+    return all.flatMap((container) => {
+      const owner = taskIdOf(container);
+      if (owner === undefined) return [];
+      return [{ id: String(container["Id"]), taskId: owner, isRunning: container["State"] === "running", sandbox: sandboxOf(container) }];
+    });
+  }
+
+  /** Makes each follower inspect its container, except for the tasks in `skipped`. */
+  notifyAll(skipped?: ReadonlySet<string>): void {
+    for (const taskId of this.#followers.keys()) if (skipped?.has(taskId) !== true) this.tell(taskId);
   }
 
   /** All containers of this node that have these labels, sandboxes too, as the engine lists them. */

@@ -110,7 +110,7 @@ describe("commands of the docker command line", () => {
     const alone = JSON.stringify({ message: 'This node is not a swarm manager. Use "docker swarm init" or "docker swarm join".' });
     await using agent = await ScriptedAgent.start([
       { request: "DELETE /v1/engine/nodes/n1", status: 404, answer: '{"message":"node n1 not found"}' },
-      { request: "GET /v1/engine/nodes", status: 503, answer: alone },
+      { request: "GET /v1/engine/nodes?capabilities=1", status: 503, answer: alone },
     ]);
     const missing = await kvorum(["node", "rm", "n1"], { env: agent.env });
     assert.deepEqual([missing.code, missing.err], [1, "Error: No such node: n1\n"]);

@@ -60,6 +60,8 @@ export class Host implements AsyncDisposable {
   async start(): Promise<void> {
     const { folder, namespace } = this.#options;
     rmSync(join(folder, "x"), { recursive: true, force: true });
+    // After a power cut, another process may have the recorded PID, and dockerd would refuse to start.
+    rmSync(join(folder, "x.pid"), { force: true });
     this.#init = new RunningProgram({
       command: "unshare",
       args: [

@@ -1,8 +1,17 @@
 import { KvorumError, messageOf } from "../base/errors.ts";
+import { estimateSize } from "../base/estimate-size.ts";
 import { asPromise } from "../base/later.ts";
 import type { Backend, ReadOptions, RequestOf, ResponseOf } from "../model/index.ts";
 import type { Clock, Logger, Random } from "../platform/index.ts";
-import { CACHE_FETCH_WAIT_MS, CACHE_QUICK_ANSWER_MS, CACHE_QUICK_PAUSE_MS, CACHE_RETRIES_AT_ONCE, CACHE_RETRY_MAX_MS, CACHE_RETRY_MS } from "./limits.ts";
+import {
+  CACHE_FETCH_WAIT_MS,
+  CACHE_QUICK_ANSWER_MS,
+  CACHE_QUICK_PAUSE_MS,
+  CACHE_REAUTHORIZE_WAIT_MS,
+  CACHE_RETRIES_AT_ONCE,
+  CACHE_RETRY_MAX_MS,
+  CACHE_RETRY_MS,
+} from "./limits.ts";
 
 /** The reads that are kept: the first three by blocking queries, the others until they are too old for whoever asks. */
 export type CachedMethod = "Catalog.Services" | "Catalog.ServiceNodes" | "Health.ServiceNodes" | "Catalog.Datacenters" | "Query.Execute";
@@ -10,10 +19,20 @@ export type CachedMethod = "Catalog.Services" | "Catalog.ServiceNodes" | "Health
 const REFRESHED: ReadonlySet<CachedMethod> = new Set<CachedMethod>(["Catalog.Services", "Catalog.ServiceNodes", "Health.ServiceNodes"]);
 
 export interface EntryOptions {
+  /** Must send tokens unchanged: the cache fills in the default token itself. */
   readonly backend: Pick<Backend, "call">;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  /** Absent when ACLs are disabled. */
+  readonly acl?: CacheAcl | undefined;
+}
+
+interface CacheAcl {
+  /** Returns the token for requests that carry none. */
+  readonly defaultToken: () => string;
+  /** How long a response may be served before the servers must authorize its token again. */
+  readonly tokenTtlMs: number;
 }
 
 interface Waiter {
@@ -44,8 +63,19 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
   #cancel: (() => void) | undefined;
   #pause: Disposable | undefined;
   #closed = false;
+  /** Estimated memory of the request and the response. */
+  bytes: number;
+  readonly #onResize: (growthBytes: number) => void;
+  /** When the servers last authorized the token, or were last asked to. */
+  #authorizedAt = 0;
+  /** Whether the next query must return immediately, with the token's current permissions. */
+  #mustReauthorize = false;
+  /** Identifies the latest query. The outcome of an earlier one is ignored. */
+  #queryNumber = 0;
 
-  constructor(method: M, request: RequestOf<M>, options: EntryOptions) {
+  constructor(method: M, request: RequestOf<M>, options: EntryOptions, onResize: (growthBytes: number) => void) {
+    this.#onResize = onResize;
+    this.bytes = estimateEntryBytes(request, undefined);
     this.#method = method;
     this.#request = request;
     this.#with = options;
@@ -64,11 +94,39 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     return this.#lostSince === undefined ? 0 : now - this.#lostSince;
   }
 
+  get needsReauthorization(): boolean {
+    const { acl, clock } = this.#with;
+    return acl !== undefined && this.answer !== undefined && "options" in this.#request && clock.now() - this.#authorizedAt >= acl.tokenTtlMs;
+  }
+
+  /**
+   * Reads the response again with the token's current permissions, and rejects if the servers deny
+   * the token. Keeps the cached response if they are slow or unavailable.
+   */
+  async reauthorize(): Promise<void> {
+    this.#authorizedAt = this.#with.clock.now();
+    if (this.refreshed && !this.#mustReauthorize) {
+      this.#mustReauthorize = true;
+      this.#queryNumber++;
+      if (this.#asking) this.#cancel?.();
+      this.#asking = false;
+    }
+    try {
+      await this.#wait(0, CACHE_REAUTHORIZE_WAIT_MS, () => undefined);
+    } catch (error) {
+      if (this.answer === undefined) throw error;
+    }
+  }
+
   /**
    * Resolves when there is an answer with an index above this (0: any that is newer than now), or after `waitMs` when there is any.
    * Rejects as the backend does when a question fails that nobody had an answer to before, or that was asked for `minIndex` 0.
    */
   next(minIndex: number, waitMs: number, onCancel: (cancel: () => void) => void): Promise<void> {
+    return this.#wait(minIndex, minIndex > 0 ? waitMs : undefined, onCancel);
+  }
+
+  #wait(minIndex: number, waitMs: number | undefined, onCancel: (cancel: () => void) => void): Promise<void> {
     return new Promise((resolve, reject) => {
       const settle = (error: Error | undefined): void => {
         if (!this.#waiters.delete(waiter)) return;
@@ -77,7 +135,7 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
         else reject(error);
       };
       const waiter: Waiter = { minIndex, settle };
-      const deadline = minIndex > 0 ? this.#with.clock.after(waitMs, () => this.#late(waiter)) : undefined;
+      const deadline = waitMs !== undefined ? this.#with.clock.after(waitMs, () => this.#late(waiter)) : undefined;
       this.#waiters.add(waiter);
       onCancel(() => settle(new KvorumError("unavailable", "The client has gone")));
       this.#ask();
@@ -97,26 +155,39 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     else waiter.minIndex = 0;
   }
 
-  #ask(): void {
+  /** `began`: when the blocking query started whose result this one confirms. */
+  #ask(began: number = this.#mustReauthorize ? Number.NEGATIVE_INFINITY : this.#with.clock.now()): void {
     if (this.#asking || this.#closed) return;
     this.#asking = true;
     this.#pause?.[Symbol.dispose]();
     this.#pause = undefined;
-    const began = this.#with.clock.now();
+    const queryNumber = ++this.#queryNumber;
+    const minIndex = this.refreshed && !this.#mustReauthorize ? this.index : 0;
+    this.#cancel = undefined;
     const onCancel = (cancel: () => void): void => {
-      this.#cancel = cancel;
+      if (queryNumber === this.#queryNumber) this.#cancel = cancel;
+      else cancel();
     };
-    asPromise(() => this.#with.backend.call(this.#method, this.#toAsk(), onCancel)).then(
-      (answer) => this.#answered(answer, began),
-      (error: unknown) => this.#failed(error instanceof Error ? error : new KvorumError("internal", messageOf(error))),
+    asPromise(() => this.#with.backend.call(this.#method, this.#toAsk(minIndex), onCancel)).then(
+      (answer) => {
+        if (queryNumber !== this.#queryNumber) return;
+        if (minIndex === 0 || this.#with.acl === undefined) return this.#answered(answer, began);
+        // A blocking query keeps the permissions that it began with, which may be revoked by now.
+        this.#mustReauthorize = true;
+        this.#asking = false;
+        this.#ask(began);
+      },
+      (error: unknown) => {
+        if (queryNumber === this.#queryNumber) this.#failed(error instanceof Error ? error : new KvorumError("internal", messageOf(error)));
+      },
     );
   }
 
-  #toAsk(): RequestOf<M> {
+  #toAsk(minIndex: number): RequestOf<M> {
     const { options } = this.#request as { readonly options?: ReadOptions };
     if (!this.refreshed || options === undefined) return this.#request;
     // What is kept may be old anyway: any server will do.
-    return { ...this.#request, options: { ...options, consistency: "stale", minIndex: this.index, maxWaitMs: CACHE_FETCH_WAIT_MS } };
+    return { ...this.#request, options: { ...options, consistency: "stale", minIndex, maxWaitMs: CACHE_FETCH_WAIT_MS } };
   }
 
   #answered(answer: ResponseOf<M>, began: number): void {
@@ -128,11 +199,20 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     this.index = index < this.index ? 0 : index;
     this.answer = answer;
     this.fetchedAt = clock.now();
+    this.#authorizedAt = this.fetchedAt;
+    this.#mustReauthorize = false;
     this.#lostSince = undefined;
     this.#failures = 0;
     this.#asking = false;
     for (const { minIndex, settle } of [...this.#waiters]) if (minIndex === 0 || index > minIndex) settle(undefined);
     if (this.refreshed) this.#after(same && clock.now() - began < CACHE_QUICK_ANSWER_MS ? CACHE_QUICK_PAUSE_MS : 0);
+    this.#updateSize();
+  }
+
+  #updateSize(): void {
+    const before = this.bytes;
+    this.bytes = estimateEntryBytes(this.#request, this.answer);
+    this.#onResize(this.bytes - before);
   }
 
   #failed(error: Error): void {
@@ -141,8 +221,13 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     this.#lostSince ??= clock.now();
     this.#failures++;
     this.#asking = false;
+    if (error instanceof KvorumError && error.code === "permission-denied") {
+      this.answer = undefined;
+      this.index = 0;
+    }
     const hasAnswer = this.answer !== undefined;
     for (const { minIndex, settle } of [...this.#waiters]) if (minIndex === 0 || !hasAnswer) settle(error);
+    if (!hasAnswer) this.#updateSize();
     // Nobody has had an answer yet: whoever asks next asks anew.
     if (!this.refreshed || !hasAnswer) return;
     logger.debug("Kept answer could not be refreshed", { method: this.#method, error: error.message });
@@ -158,6 +243,11 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
       this.#ask();
     });
   }
+}
+
+/** Counts both twice: the request is also the cache key, and the response's JSON is memoized. */
+function estimateEntryBytes(request: unknown, response: unknown): number {
+  return 2 * (estimateSize(request) + estimateSize(response));
 }
 
 /** 0 where answers have none. */

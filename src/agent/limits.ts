@@ -47,6 +47,10 @@ export const FILES_AT_ONCE = 32;
 export const DOCKER_STREAM_MAX_BYTES = 1024 * 1024;
 /** Answers that the agent's cache keeps: each of them holds a blocking query at a server. */
 export const CACHE_ENTRIES_MAX = 1024;
+/** Estimated memory of all entries in the agent's cache, including their keys and JSON text. */
+export const CACHE_MAX_BYTES = 128 * 1024 * 1024;
+/** How long a cache hit waits for the servers to confirm its token before it is served anyway. */
+export const CACHE_REAUTHORIZE_WAIT_MS = 1_000;
 /** An answer that nobody asked for so long is given up. Consul's number. */
 export const CACHE_TTL_MS = 72 * 3_600_000;
 /** How often that is looked at. */

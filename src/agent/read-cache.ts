@@ -1,6 +1,6 @@
 import type { ReadOptions, RequestOf, ResponseOf } from "../model/index.ts";
 import { type CachedMethod, CacheEntry, type EntryOptions } from "./cache-entry.ts";
-import { CACHE_DEFAULT_WAIT_MS, CACHE_ENTRIES_MAX, CACHE_SWEEP_MS, CACHE_TTL_MS } from "./limits.ts";
+import { CACHE_DEFAULT_WAIT_MS, CACHE_ENTRIES_MAX, CACHE_MAX_BYTES, CACHE_SWEEP_MS, CACHE_TTL_MS } from "./limits.ts";
 
 /** What a client wants of an answer that does not keep itself up to date. */
 interface Freshness {
@@ -23,6 +23,7 @@ export class ReadCache implements Disposable {
   readonly #with: EntryOptions;
   /** In the order of their last use. */
   readonly #entries = new Map<string, CacheEntry>();
+  #bytes = 0;
   #sweep: Disposable | undefined;
 
   constructor(options: EntryOptions) {
@@ -36,7 +37,13 @@ export class ReadCache implements Disposable {
   /** `hit`: it was there; `ageMs`: how long ago it was known to be true. Rejects as the backend does. */
   async get<M extends CachedMethod>(method: M, request: RequestOf<M>, wish: Freshness, onCancel: (cancel: () => void) => void): Promise<Cached<ResponseOf<M>>> {
     const { minIndex, waitMs } = blockingOf(request);
-    const entry = this.#entryOf(method, request);
+    const authorized = this.#withEffectiveToken(request);
+    let entry = this.#entryOf(method, authorized);
+    if (entry.needsReauthorization && !isTooOld(entry, wish)) {
+      await entry.reauthorize();
+      // The entry may have been evicted since its response arrived.
+      entry = this.#entryOf(method, authorized);
+    }
     if (entry.answer !== undefined && (minIndex === 0 || entry.index > minIndex) && !isTooOld(entry, wish)) return cached(entry, true);
     try {
       await entry.next(entry.refreshed ? minIndex : 0, waitMs, onCancel);
@@ -53,35 +60,54 @@ export class ReadCache implements Disposable {
     this.#entries.clear();
   }
 
+  /** Fills in the default token first, so that it is part of the key and of every refresh. */
+  #withEffectiveToken<R extends object>(request: R): R {
+    const { options } = request as { readonly options?: ReadOptions };
+    const { acl } = this.#with;
+    return acl === undefined || options?.token !== "" ? request : { ...request, options: { ...options, token: acl.defaultToken() } };
+  }
+
   #entryOf<M extends CachedMethod>(method: M, request: RequestOf<M>): CacheEntry<M> {
     const key = keyOf(method, request);
     // What is kept under a key was made for its method.
-    const entry = (this.#entries.get(key) as CacheEntry<M> | undefined) ?? new CacheEntry(method, request, this.#with);
+    const cachedEntry = this.#entries.get(key) as CacheEntry<M> | undefined;
+    const entry = cachedEntry ?? new CacheEntry(method, request, this.#with, (growth) => this.#resized(growth));
+    if (cachedEntry === undefined) {
+      // Evicts before inserting, so that the new entry cannot be the victim.
+      this.#bytes += entry.bytes;
+      this.#evictDownTo(CACHE_ENTRIES_MAX - 1);
+    }
     this.#entries.delete(key);
     this.#entries.set(key, entry as unknown as CacheEntry);
     entry.usedAt = this.#with.clock.now();
-    if (this.#entries.size > CACHE_ENTRIES_MAX) this.#giveUpOldest();
     this.#sweep ??= this.#with.clock.after(CACHE_SWEEP_MS, () => this.#sweepOut());
     return entry;
   }
 
-  /** Whoever is waited for stays. */
-  #giveUpOldest(): void {
+  #resized(growthBytes: number): void {
+    this.#bytes += growthBytes;
+    this.#evictDownTo(CACHE_ENTRIES_MAX);
+  }
+
+  /** Evicts least recently used entries until both limits hold. Entries with waiters stay. */
+  #evictDownTo(maxEntries: number): void {
     for (const [key, entry] of this.#entries) {
-      if (entry.waitedFor) continue;
-      this.#entries.delete(key);
-      entry.close();
-      return;
+      if (this.#entries.size <= maxEntries && this.#bytes <= CACHE_MAX_BYTES) return;
+      if (!entry.waitedFor) this.#evict(key, entry);
     }
+  }
+
+  #evict(key: string, entry: CacheEntry): void {
+    this.#entries.delete(key);
+    this.#bytes -= entry.bytes;
+    entry.close();
   }
 
   #sweepOut(): void {
     const oldest = this.#with.clock.now() - CACHE_TTL_MS;
     for (const [key, entry] of this.#entries) {
       if (entry.usedAt > oldest) break;
-      if (entry.waitedFor) continue;
-      this.#entries.delete(key);
-      entry.close();
+      if (!entry.waitedFor) this.#evict(key, entry);
     }
     this.#sweep = this.#entries.size === 0 ? undefined : this.#with.clock.after(CACHE_SWEEP_MS, () => this.#sweepOut());
   }

@@ -1,3 +1,4 @@
+import { exactCopy } from "./byte-collector.ts";
 import type { ByteString } from "./byte-string.ts";
 
 const FIRST_BYTES = 64 * 1024;
@@ -76,7 +77,7 @@ export class JsonBytes {
   take(): Buffer {
     const written = this.#bytes.subarray(0, this.#size);
     this.#size = 0;
-    if (written.length < OWN_BYTES) return Buffer.from(written);
+    if (written.length < OWN_BYTES) return exactCopy(written);
     this.#bytes = Buffer.allocUnsafeSlow(FIRST_BYTES);
     return written;
   }

@@ -1,4 +1,5 @@
 import { Agent, type ClientRequest, type IncomingMessage, request } from "node:http";
+import { collectBytes } from "../base/byte-collector.ts";
 import { KvorumError } from "../base/errors.ts";
 import type { JsonValue } from "../base/json.ts";
 import { parseWholeJson } from "../base/json-parse.ts";
@@ -109,19 +110,13 @@ export class Client implements Disposable {
     message: IncomingMessage,
     { method, path, options }: { readonly method: string; readonly path: string; readonly options: CallOptions },
   ): Promise<Buffer> {
-    const chunks: Buffer[] = [];
-    let size = 0;
+    const tooLarge = (): Error => new KvorumError("too-large", `The answer to ${method} ${path} is larger than ${maxAnswerBytes} bytes`);
     try {
-      for await (const chunk of message as AsyncIterable<Buffer>) {
-        size += chunk.length;
-        if (size > maxAnswerBytes) throw new KvorumError("too-large", `The answer to ${method} ${path} is larger than ${maxAnswerBytes} bytes`);
-        chunks.push(chunk);
-      }
+      return await collectBytes(message, maxAnswerBytes, tooLarge);
     } catch (error) {
       if (error instanceof KvorumError) throw error;
       throw transportError(error, { method, url: this.#shown(this.#url(path, options.query)), endpoint: this.endpoint });
     }
-    return Buffer.concat(chunks);
   }
 
   #url(path: string, query: Query = {}): string {

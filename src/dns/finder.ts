@@ -55,7 +55,7 @@ export class Finder {
     return local === undefined || local.contact().lastContactMs <= Math.min(maxStaleMs, STALE_COUNTED_MS);
   }
 
-  close(): void {
+  clearCache(): void {
     this.#lookups.clear();
     this.#reverse?.forget();
   }

@@ -1,3 +1,5 @@
+import { ByteCollector } from "../base/byte-collector.ts";
+
 /** A message as a stream carries it: two bytes of length before it. RFC 1035 §4.2.2. */
 export function framed(message: Uint8Array): Buffer {
   const frame = Buffer.allocUnsafe(message.length + 2);
@@ -8,32 +10,22 @@ export function framed(message: Uint8Array): Buffer {
 
 /** Cuts a stream into messages. Holds at most what one piece of the stream brought, and one message of 64 KiB that is not whole yet. */
 export class MessageReader {
-  #parts: Buffer[] = [];
-  #bytes = 0;
+  readonly #pending = new ByteCollector();
+  /** Bytes needed before the next message can be complete. */
+  #neededBytes = 2;
 
   push(bytes: Buffer): void {
-    this.#parts.push(bytes);
-    this.#bytes += bytes.length;
+    this.#pending.add(bytes);
   }
 
   /** The next message; `undefined` when it has not come whole. */
   next(): Buffer | undefined {
-    if (this.#bytes < this.#wanted()) return undefined;
-    const [first = Buffer.alloc(0)] = this.#parts;
-    // Small pieces are not joined before they make something whole.
-    const whole = this.#parts.length === 1 ? first : Buffer.concat(this.#parts);
-    const end = 2 + whole.readUInt16BE(0);
-    this.#parts = whole.length === end ? [] : [whole.subarray(end)];
-    this.#bytes -= end;
-    return whole.subarray(2, end);
-  }
-
-  /** How many bytes make the next message whole. */
-  #wanted(): number {
-    if (this.#bytes < 2) return 2;
-    const [first, second] = this.#parts;
-    const high = first?.[0] ?? 0;
-    const low = first !== undefined && first.length > 1 ? first[1] : second?.[0];
-    return 2 + high * 256 + (low ?? 0);
+    if (this.#pending.size < this.#neededBytes) return undefined;
+    const bytes = this.#pending.take();
+    const end = 2 + bytes.readUInt16BE(0);
+    const isComplete = bytes.length >= end;
+    this.#neededBytes = isComplete ? 2 : end;
+    this.#pending.add(isComplete ? bytes.subarray(end) : bytes);
+    return isComplete ? bytes.subarray(2, end) : undefined;
   }
 }

@@ -50,11 +50,12 @@ export class KeptLookups {
   }
 
   #hasRoom(now: MonotonicMs): boolean {
-    if (this.#entries.size < KEPT_LOOKUPS_MAX) return true;
-    const [oldest] = this.#entries.values();
-    if (oldest === undefined || now - oldest.bornAt < KEPT_MS) return false;
-    oldest.giveUp();
-    return true;
+    // Expired results can be large, so they are released before the cache is full.
+    for (const oldest of this.#entries.values()) {
+      if (now - oldest.bornAt < KEPT_MS) break;
+      oldest.giveUp();
+    }
+    return this.#entries.size < KEPT_LOOKUPS_MAX;
   }
 
   clear(): void {

@@ -66,7 +66,7 @@ export class Responder {
     this.#kept.clear();
   }
 
-  close(): void {
+  clearCache(): void {
     this.#kept.clear();
   }
 

@@ -32,6 +32,8 @@ export interface DnsServer extends AsyncDisposable {
   readonly addresses: readonly string[];
   /** From now on these settings hold. */
   configure(settings: DnsSettings): void;
+  /** Discards cached responses and lookups, for example after the default token has changed. */
+  clearCache(): void;
 }
 
 /** Opens UDP and TCP at each address. Rejects with `unavailable` when one is taken, and leaves nothing open then. */
@@ -43,10 +45,11 @@ export async function startDns(options: DnsOptions): Promise<DnsServer> {
   const finder = new Finder({ place, local, backend, cache, recursors, meters, logger, clock: platform.clock });
   const responder = new Responder({ place, settings, finder, recursors, clientNames: options.clientNames, platform, meters, logger });
   const scope = new Scope();
-  scope.defer(() => {
-    responder.close();
-    finder.close();
-  });
+  const clearCache = (): void => {
+    responder.clearCache();
+    finder.clearCache();
+  };
+  scope.defer(clearCache);
   const { clock } = platform;
   const network = options.listenOn ?? platform.network;
   const connectionCounts: ConnectionCounts = { open: 0, turns: new Turns(clock) };
@@ -62,5 +65,5 @@ export async function startDns(options: DnsOptions): Promise<DnsServer> {
     await scope[Symbol.asyncDispose]();
     throw error;
   }
-  return { addresses, configure: (fresh) => responder.configure(fresh), [Symbol.asyncDispose]: () => scope[Symbol.asyncDispose]() };
+  return { addresses, clearCache, configure: (fresh) => responder.configure(fresh), [Symbol.asyncDispose]: () => scope[Symbol.asyncDispose]() };
 }

@@ -1,6 +1,7 @@
 import type { Agent, ClientRequest, IncomingMessage } from "node:http";
 import { request } from "node:http";
 import { pipeline } from "node:stream/promises";
+import { collectBytes } from "../base/byte-collector.ts";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import { type JsonObject, writeJson } from "../base/json.ts";
 import type { EngineAddress } from "./address.ts";
@@ -49,14 +50,7 @@ export function finish(sent: ClientRequest, body: Body | undefined): void {
 
 /** Reads an answer to its end. Rejects with `too-large`. */
 export async function bodyOf(message: IncomingMessage): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  let size = 0;
-  for await (const chunk of message as AsyncIterable<Buffer>) {
-    size += chunk.length;
-    if (size > ANSWER_MAX_BYTES) throw new KvorumError("too-large", `The engine's answer is longer than ${ANSWER_MAX_BYTES} bytes`);
-    chunks.push(chunk);
-  }
-  return chunks.length === 1 && chunks[0] !== undefined ? chunks[0] : Buffer.concat(chunks);
+  return collectBytes(message, ANSWER_MAX_BYTES, () => new KvorumError("too-large", `The engine's answer is longer than ${ANSWER_MAX_BYTES} bytes`));
 }
 
 export function unreachable(to: EngineAddress, error: unknown): KvorumError {

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import { ByteCollector } from "../base/byte-collector.ts";
 import { KvorumError } from "../base/errors.ts";
 import type { JsonValue } from "../base/json.ts";
 import { JsonSyntaxError, parseJson } from "../base/json-parse.ts";
@@ -6,15 +7,15 @@ import { MAX_BODY_BYTES } from "./limits.ts";
 
 /** Reads a whole body. Rejects with `too-large`. */
 export async function bytesOf(request: IncomingMessage): Promise<Buffer> {
-  const chunks: Buffer[] = [];
+  const body = new ByteCollector();
   let size = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {
     size += chunk.length;
     // what is left is read and thrown away, so that the client sees the answer
-    if (size <= MAX_BODY_BYTES) chunks.push(chunk);
+    if (size <= MAX_BODY_BYTES) body.add(chunk);
   }
   if (size > MAX_BODY_BYTES) throw new KvorumError("too-large", `The request has a body of ${size} bytes; at most ${MAX_BODY_BYTES} are taken`);
-  return Buffer.concat(chunks);
+  return body.take();
 }
 
 /** The first value in a body, as Go's decoder reads it; `undefined`: there is none. Throws `bad-request`. */

@@ -17,6 +17,8 @@ export const MIN_API_VERSION = "1.12";
 export const MAX_EVENTS_KEPT = 256;
 /** Bytes of events that wait for a client that does not read; then it is cut off. */
 export const MAX_EVENTS_BACKLOG_BYTES = 4 * 1024 * 1024;
+/** Tasks whose line prefix one log stream caches. A followed service can replace tasks forever. */
+export const MAX_LOG_PREFIXES = 16_384;
 /** How long a list that is waited on is held at most, and when nothing is said: as in the HTTP API. */
 export const MAX_WAIT_MS = 10 * 60_000;
 export const DEFAULT_WAIT_MS = 5 * 60_000;

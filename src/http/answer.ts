@@ -1,3 +1,4 @@
+import type { ErrorCode } from "../base/errors.ts";
 import { indentJson } from "../base/json.ts";
 import type { ReadMeta } from "../model/index.ts";
 
@@ -6,9 +7,22 @@ export interface Flow {
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
-/** Text that comes when it comes; `write` says false when the client does not keep up and the text was dropped. `end` ends the answer. */
+/** The output of a live stream. */
+export interface LiveSink {
+  /** Sends text. Returns false, and discards the text, if the client is too far behind. */
+  write(text: string): boolean;
+  /**
+   * Calls `run` once everything written so far has been compressed, or immediately without gzip.
+   * A producer that waits for this is never held responsible for the compressor's delay.
+   */
+  afterEncoding(run: () => void): void;
+  /** Ends the response and disposes of the listener. `lastText` is sent whatever the backlog. */
+  end(lastText: string): void;
+}
+
+/** A response body that is produced over time, such as a log or a stream of events. */
 export interface Live {
-  listen(write: (text: string) => boolean, end: () => void): Disposable;
+  listen(sink: LiveSink): Disposable;
 }
 
 export type Body = undefined | string | Uint8Array | Flow | Live;
@@ -24,6 +38,8 @@ export interface Answer {
   readonly body: Body;
   /** Compact JSON, to be laid out when the request asks for that. */
   readonly json: boolean;
+  /** The code of the error that this response reports, if any. */
+  readonly errorCode?: ErrorCode;
 }
 
 /** The body of an answer as its client wants it: JSON laid out when it is asked for `pretty`. */

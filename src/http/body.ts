@@ -1,12 +1,11 @@
 import type { IncomingMessage } from "node:http";
+import { ByteCollector } from "../base/byte-collector.ts";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import type { JsonValue } from "../base/json.ts";
 import { JsonSyntaxError, parseJson } from "../base/json-parse.ts";
 import { JsonDecodeError } from "../model/index.ts";
 import { MAX_DRAIN_BYTES, MAX_JSON_BYTES } from "./limits.ts";
 import type { BodyRule } from "./route.ts";
-
-const NO_BODY = Buffer.alloc(0);
 
 /** A JSON body of ordinary size. */
 export function jsonBody(about: string): BodyRule {
@@ -52,24 +51,19 @@ export function expectBody(request: IncomingMessage, rule: BodyRule & { readonly
 /** The whole body of a request as one buffer. Rejects with code `too-large`, and drains what is left, when it exceeds its limit. */
 export function collectBody(request: IncomingMessage, rule: BodyRule & { readonly kind: "collect" }, limits: BodyLimits): Promise<Buffer> {
   return new Promise((resolve, reject) => {
-    let first: Buffer | undefined;
-    let more: Buffer[] | undefined;
-    let size = 0;
+    const body = new ByteCollector();
     const announced = request.headers["content-length"] !== undefined;
     request.on("data", (chunk: Buffer) => {
-      size += chunk.length;
+      const size = body.size + chunk.length;
       if (!announced && size > limits.collected) {
         request.removeAllListeners("data");
         drain(request);
         reject(new KvorumError("too-large", rule.tooLarge(size, limits.collected)));
-      } else if (first === undefined) {
-        first = chunk;
       } else {
-        more ??= [first];
-        more.push(chunk);
+        body.add(chunk);
       }
     });
-    request.on("end", () => resolve(more === undefined ? (first ?? NO_BODY) : Buffer.concat(more, size)));
+    request.on("end", () => resolve(body.take()));
     request.on("error", (error) => reject(new KvorumError("bad-request", "Cannot read the request: the connection ended", { cause: error })));
   });
 }

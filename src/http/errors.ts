@@ -63,11 +63,11 @@ export function listOfErrors(messages: readonly string[]): KvorumError {
 /** The answer to an operating error, with more headers where an endpoint has them. */
 export function errorAnswer(error: KvorumError, headers: readonly string[] = []): Answer {
   // As in Consul: whoever asks too often is told by the status alone.
-  if (error.code === "rate-limited") return emptyAnswer(STATUS[error.code], headers);
+  if (error.code === "rate-limited") return { ...emptyAnswer(STATUS[error.code], headers), errorCode: error.code };
   const allow = error instanceof MethodNotAllowedError ? ["Allow", error.allow] : [];
   const missing = error.code === "permission-denied" && error.detail !== "" ? ["X-Kvorum-Missing-Permission", asciiOnly(error.detail)] : [];
   const later = error instanceof ClientLimitError ? ["Retry-After", String(Math.ceil(error.waitMs / 1000))] : [];
-  return plainAnswer(STATUS[error.code], error.message, [...allow, ...missing, ...later, ...headers]);
+  return { ...plainAnswer(STATUS[error.code], error.message, [...allow, ...missing, ...later, ...headers]), errorCode: error.code };
 }
 
 /** A header holds no other characters; in a JSON string they can be written like this. */

@@ -66,6 +66,7 @@ class ExpressConnection implements CallSource {
   readonly #writer: AnswerWriter;
   /** Called once at the end of its life here: with bytes that node:http is to take, or without when the socket is gone. */
   readonly #leave: (bytes: Buffer | undefined) => void;
+  readonly #readsShared: boolean;
   #headers: PlainHeaders | undefined;
   #busy = false;
   #closing = false;
@@ -84,7 +85,8 @@ class ExpressConnection implements CallSource {
     this.#context = context;
     this.#writer = writer;
     this.#leave = leave;
-    if (!readShared(socket, this.#take)) socket.on("data", this.#onData);
+    this.#readsShared = readShared(socket, this.#take);
+    if (!this.#readsShared) socket.on("data", this.#onData);
     socket.on("end", this.#onEnd);
     socket.on("close", this.#onClose);
     socket.on("error", ignore);
@@ -129,8 +131,10 @@ class ExpressConnection implements CallSource {
   /** The chunk is not ours to keep. */
   readonly #onData = (chunk: Buffer): void => {
     if (this.#busy) {
-      this.#waiting = this.#waiting === undefined ? Buffer.from(chunk) : Buffer.concat([this.#waiting, chunk]);
       this.#socket.pause();
+      // Unread data holds back the stream's "end" event, which would otherwise overtake the request.
+      if (!this.#readsShared) this.#socket.unshift(chunk);
+      else this.#waiting = this.#waiting === undefined ? Buffer.from(chunk) : Buffer.concat([this.#waiting, chunk]);
       return;
     }
     const request = this.#begun === undefined ? readPlain(chunk, this.#headers) : undefined;
@@ -246,7 +250,8 @@ class ExpressConnection implements CallSource {
       this.#waiting = undefined;
       this.#pass(waiting);
       if (!this.#left) this.#socket.resume();
-    }
+    } else if (!this.#readsShared && !this.#socket.writableNeedDrain) this.#socket.resume();
+    else if (!this.#readsShared) this.#waitForReader();
   }
 }
 

@@ -1,5 +1,6 @@
 import { promisify } from "node:util";
 import { gzip, gzipSync } from "node:zlib";
+import { exactCopy } from "../base/byte-collector.ts";
 import { KEPT_LISTS_BYTES, SYNC_GZIP_BYTES } from "./limits.ts";
 
 type Zipped = Uint8Array | Promise<Uint8Array>;
@@ -24,7 +25,8 @@ export function zippedOnce(body: string | Uint8Array): Zipped {
 }
 
 function zip(bytes: Uint8Array): Zipped {
-  return bytes.byteLength <= SYNC_GZIP_BYTES ? gzipSync(bytes) : gzipBeside(bytes);
+  // zlib returns a view of its 16 KiB output buffer, which a cached result would keep alive.
+  return bytes.byteLength <= SYNC_GZIP_BYTES ? exactCopy(gzipSync(bytes)) : gzipBeside(bytes).then(exactCopy);
 }
 
 /** Whether a client takes gzip, by its `Accept-Encoding`: a weight above 0 counts, `*` does not, as in Consul's handler. */

@@ -34,13 +34,19 @@ export const COUNT_BYTES_MS = 100;
 /** How often clients are looked for that have gone. */
 export const FORGET_CLIENTS_MS = 10_000;
 
-/** Bytes that `agent/monitor` holds for a client that does not read; further lines are dropped for it. */
-export const MAX_MONITOR_BACKLOG_BYTES = 512 * 1024;
+/** Unsent bytes that a live stream holds for a slow client, besides its largest pending write. */
+export const MAX_STREAM_BACKLOG_BYTES = 512 * 1024;
+/** How often `agent/monitor` tries to report dropped lines to a client that is behind. */
+export const DROPPED_LINES_RETRY_MS = 1_000;
+/** Pipelined requests that may wait on one connection before the server stops reading from it. */
+export const MAX_PIPELINED_REQUESTS = 128;
+/** Default time for a TLS handshake, which is also Node's. */
+export const DEFAULT_HANDSHAKE_TIMEOUT_MS = 120_000;
 
 /** How long open requests get to end when the server closes, before their connections are cut. */
 export const CLOSE_GRACE_MS = 1_000;
 
-/** Texts of lists of keys that are kept for who asks again: a few dozen lists of a thousand keys. */
+/** Memory of the cache of key lists, including compressed copies: about ten lists of 1,000 keys. */
 export const KEPT_LISTS_BYTES = 8 * 1024 * 1024;
 
 /** What one look at a connection reads at most: as much as libuv asks for. */
@@ -60,6 +66,8 @@ export const PROFILE_MAX_S = 120;
 /** Events that one answer of the journal has when nothing is said, and at most. */
 export const JOURNAL_EVENTS = 200;
 export const JOURNAL_EVENTS_MAX = 5_000;
+/** Page size for a follower: more than a journal holds, because a full page omits the oldest events. */
+export const JOURNAL_FOLLOW_EVENTS = 1_000_000;
 /** A stream that has nothing to tell says so after this, so that readers know that the agent is there. */
 export const JOURNAL_BEAT_MS = 5_000;
 /** Reads that one stream follows: their names must fit into the head of a request. */

@@ -1,5 +1,6 @@
+import type { Socket } from "node:net";
 import { createSecureContext, type SecureVersion, type Server, type TlsOptions } from "node:tls";
-import { anyStrength } from "../platform/index.ts";
+import { anyStrength, type Clock } from "../platform/index.ts";
 
 /** What a listener shows to those who come by HTTPS, and what it asks of them. Everything in PEM. */
 export interface Credentials {
@@ -48,4 +49,31 @@ export function tlsOptionsOf({ cert, key, authorities, clientsMustShow, minVersi
 export function useTlsOptions(server: Server, options: TlsOptions): void {
   server.setSecureContext(options);
   if ("_sharedCreds" in server) server._sharedCreds = createSecureContext(options);
+}
+
+/** Matches Go's response. */
+const PLAIN_HTTP_RESPONSE = "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
+
+/**
+ * Inspects the first bytes of each connection before TLS does, and responds with 400 to plain HTTP.
+ * Closes a connection that has not begun a handshake within `timeoutMs`.
+ */
+export function rejectPlainHttp(server: Server, clock: Clock, timeoutMs: number): void {
+  const tlsListeners = server.listeners("connection");
+  server.removeAllListeners("connection");
+  server.on("connection", (socket: Socket) => {
+    const timeout = clock.after(timeoutMs, () => socket.destroy());
+    socket.once("close", () => timeout[Symbol.dispose]());
+    socket.on("error", () => socket.destroy());
+    socket.once("data", (first: Buffer) => {
+      // An HTTP method begins with a capital letter; a TLS record never does.
+      if (/[A-Z]/.test(first.toString("latin1", 0, 1))) {
+        socket.end(PLAIN_HTTP_RESPONSE);
+        return;
+      }
+      timeout[Symbol.dispose]();
+      socket.pause().unshift(first);
+      for (const listener of tlsListeners) listener.call(server, socket);
+    });
+  });
 }

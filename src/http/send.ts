@@ -1,10 +1,10 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { createGzip } from "node:zlib";
 import { passBugs } from "../base/assert.ts";
-import { type Answer, type Flow, type Live, laidOut } from "./answer.ts";
+import { type Answer, type Flow, laidOut } from "./answer.ts";
 import { saidAhead } from "./connections.ts";
 import { acceptsGzip, zippedOnce } from "./gzip.ts";
-import { MAX_MONITOR_BACKLOG_BYTES } from "./limits.ts";
+import { createStreamCompressor, sendLive } from "./live-response.ts";
+import { hasSuccessor } from "./turns.ts";
 
 /** How answers of this server look besides their content. */
 export interface ResponseOptions {
@@ -54,7 +54,7 @@ function headOf(answer: Answer, zip: boolean, responseOptions: ResponseOptions):
 
 /** Node names the connection's fate in every answer; Go does so only where it is not the version's default. */
 function writeHead(request: IncomingMessage, response: ServerResponse, status: number, head: string[]): void {
-  if (request.socket.readableEnded) response.shouldKeepAlive = false; // nothing more will be asked here
+  if (request.socket.readableEnded && !hasSuccessor(response)) response.shouldKeepAlive = false; // nothing more will be asked here
   if (request.httpVersionMinor === 1 && response.shouldKeepAlive && !head.includes("Connection")) response.removeHeader("Connection");
   response.writeHead(status, head);
   const said = saidAhead(response);
@@ -85,7 +85,7 @@ function sendZipped(
 
 /** An answer that breaks off in the middle ends its connection: the client must not take half for the whole. */
 async function sendFlow(flow: Flow, response: ServerResponse, zip: boolean): Promise<void> {
-  const out = zip ? createGzip() : response;
+  const out = zip ? createStreamCompressor(response) : response;
   if (out !== response) out.pipe(response);
   try {
     for await (const chunk of flow.chunks) {
@@ -114,18 +114,4 @@ function drained(out: NodeJS.WritableStream, response: ServerResponse): Promise<
     out.once("drain", done);
     response.once("close", done);
   });
-}
-
-function sendLive(live: Live, response: ServerResponse, zip: boolean): void {
-  const zipper = zip ? createGzip() : undefined;
-  zipper?.pipe(response);
-  const out = zipper ?? response;
-  const write = (text: string): boolean => {
-    if (response.writableLength > MAX_MONITOR_BACKLOG_BYTES) return false;
-    out.write(text);
-    zipper?.flush();
-    return true;
-  };
-  const listening = live.listen(write, () => out.end());
-  response.once("close", () => listening[Symbol.dispose]());
 }

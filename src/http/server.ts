@@ -9,10 +9,10 @@ import { type HttpContext, httpContext } from "./context.ts";
 import { MethodNotAllowedError } from "./errors.ts";
 import { FastPath } from "./fast-path.ts";
 import { headFault } from "./head.ts";
-import { CLOSE_GRACE_MS, HEAD_TIMEOUT_MS, MAX_HEAD_BYTES, REQUEST_TIMEOUT_MS, TIMEOUT_CHECK_MS } from "./limits.ts";
+import { CLOSE_GRACE_MS, DEFAULT_HANDSHAKE_TIMEOUT_MS, HEAD_TIMEOUT_MS, MAX_HEAD_BYTES, REQUEST_TIMEOUT_MS, TIMEOUT_CHECK_MS } from "./limits.ts";
 import type { HttpOptions, HttpServer } from "./ports.ts";
 import { resolve } from "./resolve.ts";
-import { type HttpsOptions, tlsOptionsOf, useTlsOptions } from "./secure.ts";
+import { type HttpsOptions, rejectPlainHttp, tlsOptionsOf, useTlsOptions } from "./secure.ts";
 import { finish } from "./send.ts";
 import { Turns } from "./turns.ts";
 import { onClientError, refuse } from "./wire.ts";
@@ -70,6 +70,8 @@ function expressBefore(server: Server | SecureServer, context: HttpContext): Fas
     for (const listener of accept) listener.call(server, socket);
   });
   server.on(comes, (socket: Socket) => {
+    // Plain HTTP sockets already allow this. TLS sockets may only once the handshake is complete.
+    socket.allowHalfOpen = true;
     if (!socket.destroyed) express.take(socket);
   });
   return express;
@@ -126,10 +128,11 @@ function serverOf(serve: Serve, context: HttpContext): Server {
 function secureServerOf(serve: Serve, context: HttpContext, https: HttpsOptions | undefined): SecureServer {
   assert(https !== undefined, "there is an address of HTTPS only with its options");
   const { credentials, handshakeTimeoutMs } = https;
-  const handshake = handshakeTimeoutMs > 0 ? { handshakeTimeout: handshakeTimeoutMs } : {};
+  const handshakeTimeout = handshakeTimeoutMs > 0 ? handshakeTimeoutMs : DEFAULT_HANDSHAKE_TIMEOUT_MS;
   const options = tlsOptionsOf(credentials);
-  const server = usable(() => new SecureServer({ ...MANNERS, ...options, ...handshake }));
+  const server = usable(() => new SecureServer({ ...MANNERS, ...options, handshakeTimeout }));
   useTlsOptions(server, options);
+  rejectPlainHttp(server, context.routeContext.platform.clock, handshakeTimeout);
   server.on("tlsClientError", (error, socket) => {
     context.routeContext.log.debug("TLS handshake failed", { from: formatAddress(socket.remoteAddress, socket.remotePort), error: messageOf(error) });
     socket.destroy();

@@ -1,8 +1,11 @@
+import { isUtf8 } from "node:buffer";
+import type { ErrorCode } from "../base/errors.ts";
 import { quoteJson } from "../base/json.ts";
-import type { Answer, Live } from "./answer.ts";
+import type { Answer, Live, LiveSink } from "./answer.ts";
 import { Call, type CallSource } from "./call.ts";
 import { Gate } from "./gate.ts";
 import { JOURNAL_BEAT_MS, RESUMED_WATCHES, STREAM_EVENTS_MAX, WATCH_AGAIN_MS, WATCH_FAILED_MS } from "./limits.ts";
+import { SLOW_CLIENT_EVENT } from "./live-response.ts";
 import { Query } from "./query.ts";
 import type { Resolved } from "./resolve.ts";
 import type { Route, RouteContext } from "./route.ts";
@@ -10,10 +13,15 @@ import { runCollected } from "./run.ts";
 
 const TOO_LARGE = quoteJson(`The answers that are due on this stream exceed ${STREAM_EVENTS_MAX / 2 ** 20} MiB together`);
 
+/** Errors that pass by themselves, such as during an election. Any other error ends the read. */
+const TRANSIENT_ERRORS = new Set<ErrorCode | undefined>(["no-leader", "not-leader", "leadership-lost", "timeout", "unavailable", "unknown-server"]);
+
 /** A read that a stream repeats whenever its answer has changed. */
 export interface Watched {
   /** As the client wrote it, which is how it knows its answers. */
   readonly name: string;
+  /** The path and query of the equivalent plain read. */
+  readonly url: string;
   readonly route: Route;
   readonly where: Resolved & { readonly kind: "endpoint" };
   /** The index that the client knows; 0: it knows nothing. */
@@ -32,20 +40,21 @@ export class WatchStream implements Live {
     this.#context = context;
   }
 
-  listen(write: (text: string) => boolean, end: () => void): Disposable {
+  listen(sink: LiveSink): Disposable {
     const { clock } = this.#context.platform;
     let waiting = "";
     /** Reads that have been answered. They ask again when their events are out. */
     let told: Followed[] = [];
     let closed = false;
-    let beat = clock.after(JOURNAL_BEAT_MS, send);
+    const sendWhenReady = (): void => sink.afterEncoding(send);
+    let beat = clock.after(JOURNAL_BEAT_MS, sendWhenReady);
     function send(): void {
       if (closed) return; // what was about to go out when the client went
       beat[Symbol.dispose]();
       const text = waiting === "" ? ":\n\n" : waiting; // a comment shows that the connection lives
       waiting = "";
-      if (!write(text)) return end(); // too slow: it comes back with what it knows
-      beat = clock.after(JOURNAL_BEAT_MS, send);
+      if (!sink.write(text)) return sink.end(SLOW_CLIENT_EVENT);
+      beat = clock.after(JOURNAL_BEAT_MS, sendWhenReady);
       const again = told;
       told = [];
       clock.soon(() => {
@@ -55,7 +64,7 @@ export class WatchStream implements Live {
     const tell: Tell = (from, event, facts) => {
       if (event === "change" && waiting.length + facts.length * from.watchers > STREAM_EVENTS_MAX) return from.refuse(413, TOO_LARGE);
       if (event === "change") told.push(from);
-      if (waiting === "") clock.soon(send);
+      if (waiting === "") clock.soon(sendWhenReady);
       const id = followed.length > RESUMED_WATCHES ? "" : `id: ${followed.map(({ index }) => index).join(".")}\n`;
       waiting += `${id}event: ${event}\ndata: ${facts}\n\n`.repeat(from.watchers);
     };
@@ -79,7 +88,7 @@ export class WatchStream implements Live {
   }
 }
 
-type Tell = (from: Followed, event: "change" | "refused", facts: string) => void;
+type Tell = (from: Followed, event: "change" | "refused" | "retrying" | "resumed", facts: string) => void;
 
 interface FollowedOptions {
   readonly watched: Watched;
@@ -105,12 +114,14 @@ class Followed implements CallSource {
   #cancel: (() => void) | undefined;
   #pause: Disposable | undefined;
   #stopped = false;
+  /** Whether the client has been told that this read is failing. */
+  #retrying = false;
 
   constructor(options: FollowedOptions) {
     const { call, watched } = options;
     this.#options = options;
     this.#quotedName = quoteJson(watched.name);
-    this.url = watched.name;
+    this.url = watched.url;
     this.remoteAddress = call.source.remoteAddress;
     this.remotePort = call.source.remotePort;
     this.stream = call.source.stream;
@@ -137,8 +148,10 @@ class Followed implements CallSource {
   readonly ask = (): void => {
     const { watched, context, gate } = this.#options;
     const { path, rest, rawQuery } = watched.where;
+    // A retry does not block, so that the client learns promptly that the read works again.
+    const index = this.#retrying ? 0 : this.index;
     // Of a parameter that is given twice the first counts.
-    const query = Query.parse(`index=${this.index}&${rawQuery}`) ?? Query.NONE;
+    const query = Query.parse(`index=${index}&${rawQuery}`) ?? Query.NONE;
     runCollected(watched.route, new Call({ path, rest, query }, this), context, gate, this.#answered);
   };
 
@@ -152,12 +165,22 @@ class Followed implements CallSource {
     this.#cancel = undefined;
     if (this.#stopped) return;
     const { tell, context } = this.#options;
-    const index = Number(answer.headers[answer.headers.indexOf("X-Consul-Index") + 1]);
-    if (answer.status >= 500 || index === this.index) {
-      this.#pause = context.platform.clock.after(answer.status >= 500 ? WATCH_FAILED_MS : WATCH_AGAIN_MS, this.ask);
+    const { clock } = context.platform;
+    if (TRANSIENT_ERRORS.has(answer.errorCode)) {
+      if (!this.#retrying) tell(this, "retrying", this.#facts(answer.status, bodyOf(answer)));
+      this.#retrying = true;
+      this.#pause = clock.after(WATCH_FAILED_MS, this.ask);
       return;
     }
-    if (Number.isNaN(index)) return this.refuse(answer.status, bodyOf(answer)); // every answer of a read has one
+    const index = resultIndex(answer);
+    if (index === undefined) return this.refuse(answer.status, bodyOf(answer));
+    const wasRetrying = this.#retrying;
+    this.#retrying = false;
+    if (index === this.index) {
+      if (wasRetrying) tell(this, "resumed", this.#facts(answer.status, "null"));
+      this.#pause = clock.after(WATCH_AGAIN_MS, this.ask);
+      return;
+    }
     this.index = index;
     tell(this, "change", this.#facts(answer.status, bodyOf(answer)));
   };
@@ -172,9 +195,21 @@ class Followed implements CallSource {
   }
 }
 
-/** JSON as it is, other text as a JSON string. */
+/** Returns the index of a successful read. Some errors carry an index too, but are not results. */
+function resultIndex({ status, errorCode, headers }: Answer): number | undefined {
+  const position = headers.indexOf("X-Consul-Index");
+  const isResult = errorCode === undefined && (status === 200 || status === 404);
+  return isResult && position !== -1 ? Number(headers[position + 1]) : undefined;
+}
+
+/**
+ * Returns the JSON that follows `"Body":`. JSON is embedded as it is and other text as a string.
+ * Bytes that are not valid UTF-8 become a base64 string, followed by an `Encoding` field.
+ */
 function bodyOf({ body, json }: Answer): string {
-  if (body === undefined) return "null";
-  const text = typeof body === "string" ? body : body instanceof Uint8Array ? Buffer.from(body.buffer, body.byteOffset, body.byteLength).toString() : "";
-  return json ? text : quoteJson(text);
+  if (typeof body === "string") return json ? body : quoteJson(body);
+  if (!(body instanceof Uint8Array)) return "null";
+  const bytes = Buffer.from(body.buffer, body.byteOffset, body.byteLength);
+  if (json) return bytes.toString();
+  return isUtf8(bytes) ? quoteJson(bytes.toString()) : `"${bytes.toString("base64")}","Encoding":"base64"`;
 }

@@ -13,7 +13,7 @@ export class Journal {
   readonly #server: string;
   readonly #wall: () => number;
   readonly #keys = new KeyRing(LANE_EVENTS, VALUE_BYTES);
-  readonly #others = new Ring(LANE_EVENTS);
+  readonly #others = new Ring(LANE_EVENTS, VALUE_BYTES);
   readonly #waiting = new Set<() => void>();
   #last = 0;
 
@@ -45,7 +45,7 @@ export class Journal {
       journal: this.id,
       server: this.#server,
       last: this.#last,
-      hasGap: !isOurs || (after > 0 && lanes.some(({ dropped }) => dropped > after)),
+      hasGap: !isOurs || ((after > 0 || journal !== "") && lanes.some(({ dropped }) => dropped > after)),
       events: values ? events : events.map(withoutValues),
     };
   }

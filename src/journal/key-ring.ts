@@ -13,7 +13,7 @@ export class KeyRing {
   readonly #ids: Float64Array;
   readonly #times: Float64Array;
   readonly #indexes: Float64Array;
-  /** Of both values, so that nobody has to look at old ones again. */
+  /** Of the key and both values, so that nobody has to look at old ones again. */
   readonly #sizes: Float64Array;
   readonly #changes: Uint8Array;
   readonly #keys: ByteString[];
@@ -38,7 +38,7 @@ export class KeyRing {
 
   push(id: number, at: number, { key, change, index, value, before }: KeyHappening): void {
     const place = this.#next;
-    const size = bytesOf(value) + bytesOf(before);
+    const size = key.length + bytesOf(value) + bytesOf(before);
     this.#bytes += size;
     while (this.#kept === this.#length || (this.#kept > 0 && this.#bytes > this.#maxBytes)) this.#drop();
     this.#ids[place] = id;
@@ -73,6 +73,7 @@ export class KeyRing {
     const oldest = (this.#next - this.#kept + this.#length) % this.#length;
     this.dropped = this.#ids[oldest] ?? 0;
     this.#bytes -= this.#sizes[oldest] ?? 0;
+    this.#keys[oldest] = "" as ByteString;
     this.#values[oldest] = undefined;
     this.#before[oldest] = undefined;
     this.#kept -= 1;

@@ -1,29 +1,33 @@
+import { estimateSize } from "../base/estimate-size.ts";
 import type { JournalEvent } from "../model/index.ts";
 
-/** A queue of bounded length that drops its oldest event for a newer one. */
+/** A queue, bounded in both length and bytes, that drops its oldest events for newer ones. */
 export class Ring {
-  readonly #events: (JournalEvent | undefined)[];
-  #next = 0;
+  readonly #maxLength: number;
+  readonly #maxBytes: number;
+  readonly #events: JournalEvent[] = [];
+  #bytes = 0;
   /** Id of the last event that is no longer kept; 0: all are. */
   dropped = 0;
 
-  constructor(length: number) {
-    this.#events = new Array<JournalEvent | undefined>(length).fill(undefined);
+  constructor(maxLength: number, maxBytes: number) {
+    this.#maxLength = maxLength;
+    this.#maxBytes = maxBytes;
   }
 
   push(event: JournalEvent): void {
-    this.dropped = this.#events[this.#next]?.id ?? 0;
-    this.#events[this.#next] = event;
-    this.#next = (this.#next + 1) % this.#events.length;
+    this.#events.push(event);
+    this.#bytes += estimateSize(event);
+    while (this.#events.length > this.#maxLength || this.#bytes > this.#maxBytes) {
+      const oldest = this.#events.shift();
+      if (oldest === undefined) return;
+      this.#bytes -= estimateSize(oldest);
+      this.dropped = oldest.id;
+    }
   }
 
   /** The newest first. */
-  *[Symbol.iterator](): Generator<JournalEvent> {
-    const length = this.#events.length;
-    for (let back = 1; back <= length; back++) {
-      const event = this.#events[(this.#next - back + length) % length];
-      if (event === undefined) return;
-      yield event;
-    }
+  [Symbol.iterator](): Iterator<JournalEvent> {
+    return this.#events.toReversed().values();
   }
 }

@@ -1,5 +1,6 @@
 import { request as plainRequest } from "node:http";
 import { request as secureRequest } from "node:https";
+import { ByteCollector } from "../base/byte-collector.ts";
 import { KvorumError } from "../base/errors.ts";
 import type { JsonValue } from "../base/json.ts";
 import { parseJson } from "../base/json-parse.ts";
@@ -28,17 +29,15 @@ export function askJson({ url, authority, bearer = "", body }: Question): Promis
     };
     const options = { method: body === undefined ? "GET" : "POST", headers, timeout: TIMEOUT_MS, ...(authority === "" ? {} : { ca: authority }) };
     const asking = (url.startsWith("https:") ? secureRequest : plainRequest)(url, options, (answer) => {
-      const chunks: Buffer[] = [];
-      let size = 0;
+      const collected = new ByteCollector();
       answer.on("data", (chunk: Buffer) => {
-        size += chunk.length;
-        if (size > MAX_BYTES) asking.destroy(new Error("the answer is too long"));
-        chunks.push(chunk);
+        if (collected.size + chunk.length > MAX_BYTES) asking.destroy(new Error("the answer is too long"));
+        else collected.add(chunk);
       });
       answer.on("end", () => {
         if (answer.statusCode !== 200 && answer.statusCode !== 201) return fail(`it answered ${answer.statusCode}`);
         try {
-          resolve(parseJson(Buffer.concat(chunks).toString("utf8")));
+          resolve(parseJson(collected.take().toString("utf8")));
         } catch (error) {
           fail("its answer is no JSON", error);
         }

@@ -51,9 +51,11 @@ export async function openInterfaces(agent: RunningNode | RunningClient, options
       );
   }
   const { clock, random, log } = platform;
-  const kept = new ReadCache({ backend, clock, random, logger: log.logger.named("agent.cache") });
+  const acl = config.access.enabled ? { defaultToken: () => tokens.forRequests, tokenTtlMs: config.access.tokenTtlMs } : undefined;
+  const kept = new ReadCache({ backend: agent.backend, acl, clock, random, logger: log.logger.named("agent.cache") });
   scope.use(kept);
   const dns = await openDns({ options, backend, cache: kept, local: reads && backends.guardReads(reads), scope });
+  scope.use(tokens.onChange(() => dns?.clearCache()));
   const secure = await secureDoor(config, platform.files);
   if (config.http.secureListen.length > 0 && secure === undefined)
     platform.log.logger.named("agent").warn("HTTPS is off: ports.https is set, but neither cert_file nor key_file");

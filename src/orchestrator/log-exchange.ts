@@ -3,6 +3,9 @@ import type { LogPiece } from "../model/index.ts";
 import type { Clock } from "../platform/index.ts";
 import { LOG_SESSION_MS, maxLogBytes, maxLogSessions } from "./limits.ts";
 
+/** Approximate memory of a line besides its text, so that empty lines count too. */
+const LINE_OVERHEAD_BYTES = 160;
+
 interface Session {
   pieces: LogPiece[];
   bytes: number;
@@ -47,7 +50,7 @@ export class LogExchange {
     const session = this.#sessions.get(id);
     if (session === undefined) return false;
     session.pieces.push(...pieces);
-    for (const { lines } of pieces) for (const { text } of lines) session.bytes += text.length;
+    for (const { lines } of pieces) for (const { text } of lines) session.bytes += LINE_OVERHEAD_BYTES + text.length;
     wake(session);
     while (session.bytes > maxLogBytes && this.#sessions.get(id) === session) await this.#changed(session, LOG_SESSION_MS);
     return this.#sessions.get(id) === session;

@@ -1,6 +1,7 @@
 import { differences } from "../base/cow-diff.ts";
 import { CowTree } from "../base/cow-tree.ts";
 import { deepEqual } from "../base/deep-equal.ts";
+import { BadRequestError } from "../base/errors.ts";
 import {
   expandContainerSpec,
   isOnLostEngine,
@@ -182,5 +183,11 @@ function hostnameOf(task: TaskRow, { id, description }: NodeRow): string {
   const { Architecture: architecture = "", OS: os = "" } = description?.Platform ?? {};
   const service = { id: task.serviceId, name: task.serviceName, labels: task.serviceLabels };
   const node = { id, hostname: description?.Hostname ?? "", architecture, os };
-  return expandContainerSpec({ Hostname }, { service, node, task }).Hostname ?? "";
+  try {
+    return expandContainerSpec({ Hostname }, { service, node, task }).Hostname ?? "";
+  } catch (error) {
+    // A template that an earlier version accepted may exceed today's size limit.
+    if (error instanceof BadRequestError) return "";
+    throw error;
+  }
 }

@@ -1,5 +1,6 @@
 import { type ClientHttp2Stream, connect, constants } from "node:http2";
 import type { Socket } from "node:net";
+import { ByteCollector } from "../base/byte-collector.ts";
 import { Deadline } from "./deadline.ts";
 import { DialFault, type DialLimits, dial, dialSecure } from "./dial/index.ts";
 import { goAddress } from "./go-address.ts";
@@ -76,12 +77,11 @@ interface Endings {
 
 /** Gathers what the stream brings, and hands it on when it is over. */
 function follow(stream: ClientHttp2Stream, { finish, lost, reset }: Endings): ClientHttp2Stream {
-  const chunks: Buffer[] = [];
-  let size = 0;
+  const body = new ByteCollector();
   let headers: Readonly<Record<string, unknown>> | undefined;
   let trailers: Readonly<Record<string, unknown>> | undefined;
   let headersOnly = false;
-  const whole = (): GrpcAnswer => grpcAnswer({ headers: headers ?? {}, trailers, headersOnly, body: Buffer.concat(chunks) });
+  const whole = (): GrpcAnswer => grpcAnswer({ headers: headers ?? {}, trailers, headersOnly, body: body.take() });
   stream.on("response", (said, flags) => {
     headers = { ...said };
     headersOnly = (flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0;
@@ -90,9 +90,8 @@ function follow(stream: ClientHttp2Stream, { finish, lost, reset }: Endings): Cl
     trailers = { ...said };
   });
   stream.on("data", (chunk: Buffer) => {
-    chunks.push(chunk);
-    size += chunk.length;
-    if (size > GRPC_REPLY_MAX_BYTES + 5) finish(whole()); // whatever follows, it is too long
+    body.add(chunk);
+    if (body.size > GRPC_REPLY_MAX_BYTES + 5) finish(whole()); // whatever follows, it is too long
   });
   stream.on("error", () => undefined); // `close` follows and knows why
   stream.on("close", () => {

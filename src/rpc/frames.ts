@@ -1,6 +1,7 @@
+import { ByteCollector } from "../base/byte-collector.ts";
 import { KvorumError } from "../base/errors.ts";
 import { encodeMsgpack } from "../base/msgpack.ts";
-import { maxFrameBytes, maxMessageBytes, maxPartialBytes } from "./limits.ts";
+import { MAX_PARTIAL_MESSAGES, maxFrameBytes, maxMessageBytes, maxPartialBytes } from "./limits.ts";
 
 /**
  * What a frame is. Append only: servers of different versions speak to each other.
@@ -75,10 +76,9 @@ export function encodeData(kind: number, id: number, bytes: Uint8Array): Buffer 
  */
 export class FrameReader {
   readonly #onFrame: (kind: number, body: Buffer) => void;
-  readonly #parts = new Map<number, { readonly chunks: Buffer[]; bytes: number }>();
+  readonly #parts = new Map<number, ByteCollector>();
   #partialBytes = 0;
-  #waiting: Buffer[] = [];
-  #waitingBytes = 0;
+  readonly #waiting = new ByteCollector();
   /** How many bytes must be there before it is worth looking again. */
   #needed = headerBytes;
   #limit: number;
@@ -94,13 +94,10 @@ export class FrameReader {
   }
 
   push(bytes: Buffer): void {
-    this.#waiting.push(bytes);
-    this.#waitingBytes += bytes.byteLength;
-    if (this.#waitingBytes < this.#needed) return;
-    const joined = this.#waiting.length === 1 ? bytes : Buffer.concat(this.#waiting, this.#waitingBytes);
-    const rest = joined.subarray(this.#cut(joined));
-    this.#waiting = rest.byteLength === 0 ? [] : [rest];
-    this.#waitingBytes = rest.byteLength;
+    this.#waiting.add(bytes);
+    if (this.#waiting.size < this.#needed) return;
+    const joined = this.#waiting.take();
+    this.#waiting.add(joined.subarray(this.#cut(joined)));
   }
 
   /** Hands out whole frames; gives how far it came. */
@@ -132,19 +129,20 @@ export class FrameReader {
     if (body.byteLength < partHeaderBytes) throw new KvorumError("corrupt", "Cannot read part: it has no header");
     const id = body.readUInt32BE(0);
     const piece = body.subarray(partHeaderBytes);
-    const message = this.#parts.get(id) ?? { chunks: [], bytes: 0 };
-    message.chunks.push(piece);
-    message.bytes += piece.byteLength;
+    const message = this.#parts.get(id) ?? new ByteCollector();
+    message.add(piece);
     this.#partialBytes += piece.byteLength;
-    if (message.bytes > maxMessageBytes || this.#partialBytes > maxPartialBytes)
+    if (message.size > maxMessageBytes || this.#partialBytes > maxPartialBytes)
       throw new KvorumError("too-large", `Cannot join parts: more than ${maxMessageBytes} bytes`);
     if (body[4] !== 1) {
       this.#parts.set(id, message);
+      if (this.#parts.size > MAX_PARTIAL_MESSAGES)
+        throw new KvorumError("too-large", `Cannot join parts: more than ${MAX_PARTIAL_MESSAGES} incomplete messages`);
       return;
     }
     this.#parts.delete(id);
-    this.#partialBytes -= message.bytes;
-    const whole = Buffer.concat(message.chunks, message.bytes);
+    this.#partialBytes -= message.size;
+    const whole = message.take();
     if (whole.byteLength === 0 || whole[0] === FRAME.part) throw new KvorumError("corrupt", "Cannot join parts: no message in them");
     this.#onFrame(whole[0] ?? 0, whole.subarray(1));
   }

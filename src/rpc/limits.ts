@@ -10,6 +10,8 @@ export const maxFrameBytes = 64 * 1024;
 export const maxMessageBytes = 256 * 1024 * 1024;
 /** All parts of one connection that wait for their rest. */
 export const maxPartialBytes = 512 * 1024 * 1024;
+/** Incomplete messages on one connection. Each begins with a full frame, so only tiny parts reach this before `maxPartialBytes`. */
+export const MAX_PARTIAL_MESSAGES = 8_192;
 /** Calls of one connection that have not been answered, in each direction: ten thousand blocking queries through one follower, and room. */
 export const maxCallsInFlight = 65_536;
 /** Bytes of calls waiting to be sent to one server; more are refused with `unavailable`. */

@@ -14,7 +14,7 @@ import { Outbox } from "./outbox.ts";
 import { ConnectionLostError } from "./remote-error.ts";
 import { ReplyReader } from "./replies.ts";
 import { Retirement } from "./retirement.ts";
-import { serverFault, serverName } from "./security.ts";
+import { serverFault, serverName, TLS_REQUIRED } from "./security.ts";
 import { Serving } from "./serving.ts";
 import type { SIGN_CERTIFICATE } from "./signing.ts";
 
@@ -212,12 +212,22 @@ export class Link {
       if (!this.#begun) refuseConsul(bytes);
       this.#begun = true;
       this.#reader.push(bytes);
+      // A complete plaintext hello has been refused by now. There is no reason to wait for the rest of one.
+      if (this.#isUnwantedPlaintext()) {
+        this.#turnAway(TLS_REQUIRED);
+        this.#host.unreadable(this.remote, TLS_REQUIRED);
+      }
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       this.#host.meters.requestError.add(1);
       this.#host.unreadable(this.remote, error.message);
       this.fail(error);
     }
+  }
+
+  #isUnwantedPlaintext(): boolean {
+    const awaitsHello = this.#hello === undefined && this.#reason === undefined;
+    return awaitsHello && this.dialed === undefined && this.#peer === undefined && this.#host.security.verifyIncoming;
   }
 
   #frame(kind: number, body: Buffer): void {

@@ -37,10 +37,12 @@ export function serverFault(security: RpcSecurity, peer: TlsPeer, datacenter: st
   return security.verifyServerHostname && !peer.isFor(name) ? faultOf(peer, `it is not for ${name}`) : undefined;
 }
 
+export const TLS_REQUIRED = "TLS is required here (verify_incoming)";
+
 /** Why whoever calls is turned away; `undefined`: welcome. `peer` is `undefined` when it speaks plainly. */
 export function callerFault(security: RpcSecurity, peer: TlsPeer | undefined, { purpose, datacenter }: Hello): string | undefined {
   if (!security.verifyIncoming) return undefined;
-  if (peer === undefined) return "TLS is required here (verify_incoming)";
+  if (peer === undefined) return TLS_REQUIRED;
   // A client that calls itself a server would be sent everything that is stored.
   return purpose === "client" && peer.fault === undefined ? undefined : serverFault(security, peer, datacenter);
 }

@@ -45,13 +45,14 @@ function withoutValues(what: Happening): Happening {
 
 /** What the token may see of the journal. Waits for news where there is none, and then a moment longer, so that a busy store makes no busy reader. */
 export async function readJournal({ journal, access, platform: { clock } }: ServerContext, request: RequestOf<"Journal.Read">): Promise<JournalPage> {
-  const may = access.settings.enabled ? access.tokens.authorizer(request.options.token) : undefined;
   // An event reveals the name of its key, unless the request already names exactly that key.
   const keyAccess = (what: Happening): "read" | "list" => (access.settings.needsKeyList && what.kind === "key" && what.key !== request.key ? "list" : "read");
-  const isVisible = (what: Happening): boolean => may === undefined || seesHappening(may, what, keyAccess(what));
   const asked = { ...request, key: request.key };
   const until = clock.now() + Math.min(request.waitMs, maxJournalWaitMs);
   for (;;) {
+    // Resolved again after each wait, in case the token was deleted or changed meanwhile.
+    const may = access.settings.enabled ? access.tokens.authorizer(request.options.token) : undefined;
+    const isVisible = (what: Happening): boolean => may === undefined || seesHappening(may, what, keyAccess(what));
     const page = journal.read(asked, isVisible);
     const leftMs = until - clock.now();
     if (page.events.length > 0 || page.hasGap || leftMs <= 0) return page;

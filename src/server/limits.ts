@@ -1,5 +1,9 @@
 /** Blocking queries waiting at a time: ten thousand are the design's aim; beyond this the answer is 429. */
 export const maxWaiters = 131_072;
+/** Keys and values that one transaction may read. Its 64 operations can each return a whole tree. */
+export const MAX_TXN_READ_BYTES = 64 * 1024 * 1024;
+/** Characters that one field of a prepared query template may expand to. */
+export const MAX_QUERY_FIELD_LENGTH = 64 * 1024;
 /** How long one turn of the loop may answer blocking queries that one change woke, milliseconds, and how many are answered between looks at the clock. */
 export const wakeSliceMs = 5;
 export const wakeLook = 16;

@@ -15,6 +15,9 @@ const SHARED: ReadonlySet<MethodName> = new Set<MethodName>([
   "Internal.Services",
 ]);
 
+/** Approximate memory of one cached row with its JSON text. */
+const ROW_BYTES = 1024;
+
 interface Asked {
   readonly method: MethodName;
   readonly request: object;
@@ -65,7 +68,8 @@ export class SharedReads {
     if (known !== undefined) return known;
     const watch = new WatchSet();
     const found = read(watch);
-    const reading = { found, watch, rows: rowsOf(found.value) };
+    // The key contains the filter, which can be as large as many rows.
+    const reading = { found, watch, rows: rowsOf(found.value) + Math.floor(key.length / ROW_BYTES) };
     this.#makeRoom(reading.rows);
     this.#readings.set(key, reading);
     this.#rows += reading.rows;

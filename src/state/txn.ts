@@ -40,7 +40,8 @@ export function runTxn(tx: WriteTx, ops: readonly TxnOp[], removedAt?: number): 
   const errors: TxnError[] = [];
   ops.forEach((op, opIndex) => {
     try {
-      results.push(...runOp(tx, op, removedAt));
+      // Spreading a large tree into push() would overflow the stack.
+      for (const result of runOp(tx, op, removedAt)) results.push(result);
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       errors.push({ opIndex, what: error.message });

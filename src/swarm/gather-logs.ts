@@ -44,7 +44,9 @@ export async function* gatherLogs(
       await backend.call("Event.Fire", { name: LOGS_EVENT, payload: encodeQuestion({ session, of, wish }), options: WRITE });
     const { value: nodes } = await backend.call("Swarm.Nodes", { options: READ });
     const lost = awaited.giveUp(nodes);
-    if (lost.length > 0) yield { kind: "missing", nodes: lost };
+    if (lost.length > 0) yield { kind: "missing", nodes: lost.map(({ id, name }) => ({ id, name })) };
+    // Missing nodes are listed when the stream ends, which a follower would never see.
+    if (wish.follow) for (const { id, name, taskId } of lost) yield { kind: "fault", taskId, fault: `node ${name || id} is not available` };
     if (awaited.isOver && !wish.follow) return;
     const began = clock.now();
     const pieces = await take(false);
@@ -56,6 +58,13 @@ export async function* gatherLogs(
       if (fault !== "") yield { kind: "fault", taskId, fault };
     }
   }
+}
+
+interface LostNode {
+  readonly id: string;
+  readonly name: string;
+  /** One of the tasks that the node ran. */
+  readonly taskId: string;
 }
 
 interface Awaited {
@@ -104,15 +113,15 @@ class AwaitedTasks {
   }
 
   /** Waits no longer for tasks of nodes that are down, gone or silent for too long. Gives those nodes, each once. */
-  giveUp(nodes: readonly NodeRow[]): readonly { readonly id: string; readonly name: string }[] {
-    const lost: { readonly id: string; readonly name: string }[] = [];
+  giveUp(nodes: readonly NodeRow[]): readonly LostNode[] {
+    const lost: LostNode[] = [];
     for (const [taskId, { nodeId, silentMs }] of this.#open) {
       const node = nodes.find(({ id }) => id === nodeId);
       if (node !== undefined && node.status.state !== "down" && silentMs < LOG_SILENCE_MS) continue;
       this.#open.delete(taskId);
       if (this.#lost.has(nodeId)) continue;
       this.#lost.add(nodeId);
-      lost.push({ id: nodeId, name: node?.description?.Hostname ?? node?.agentName ?? "" });
+      lost.push({ taskId, id: nodeId, name: node?.description?.Hostname ?? node?.agentName ?? "" });
     }
     return lost;
   }

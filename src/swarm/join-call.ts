@@ -1,11 +1,12 @@
 import { X509Certificate } from "node:crypto";
 import { request } from "node:http";
 import { connect, type TLSSocket } from "node:tls";
+import { collectBytes } from "../base/byte-collector.ts";
 import { digestOf, type JoinToken } from "../certificates/index.ts";
 import type { Admission } from "../model/index.ts";
 import { dialFault, parseAddress } from "../platform/index.ts";
 import type { JoinGrant } from "./join-grant.ts";
-import { REQUEST_MS } from "./limits.ts";
+import { MAX_JOIN_RESPONSE_BYTES, REQUEST_MS } from "./limits.ts";
 import { Refusal } from "./refusal.ts";
 
 /** What a newcomer tells of itself. */
@@ -69,10 +70,11 @@ function post(socket: TLSSocket, body: string): Promise<{ readonly status: numbe
     socket.once("timeout", fail);
     asked.on("error", fail);
     asked.on("response", (answered) => {
-      const chunks: Buffer[] = [];
-      answered.on("data", (chunk: Buffer) => chunks.push(chunk));
-      answered.on("error", fail);
-      answered.on("end", () => resolve({ status: answered.statusCode ?? 0, text: Buffer.concat(chunks).toString("utf8") }));
+      const tooLarge = (): Refusal => new Refusal(500, `The manager's response exceeds ${MAX_JOIN_RESPONSE_BYTES} bytes`);
+      collectBytes(answered, MAX_JOIN_RESPONSE_BYTES, tooLarge).then(
+        (bytes) => resolve({ status: answered.statusCode ?? 0, text: bytes.toString("utf8") }),
+        (error: unknown) => (error instanceof Refusal ? reject(error) : fail()),
+      );
     });
     asked.end(body);
   });

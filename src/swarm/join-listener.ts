@@ -2,6 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { Socket } from "node:net";
 import { passBugs } from "../base/assert.ts";
+import { collectBytes } from "../base/byte-collector.ts";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import { issue, sign } from "../certificates/index.ts";
 import { type Admission, agentAuthorityOf, type ClusterRow } from "../model/index.ts";
@@ -197,12 +198,6 @@ function admissionOf(given: Readonly<Record<string, unknown>>): Admission {
 }
 
 async function textOf(request: IncomingMessage): Promise<string> {
-  const chunks: Buffer[] = [];
-  let size = 0;
-  for await (const chunk of request) {
-    size += (chunk as Buffer).length;
-    if (size > maxAdmissionBytes) throw new KvorumError("too-large", "The request is too large");
-    chunks.push(chunk as Buffer);
-  }
-  return Buffer.concat(chunks).toString("utf8");
+  const body = await collectBytes(request, maxAdmissionBytes, () => new KvorumError("too-large", "The request is too large"));
+  return body.toString("utf8");
 }

@@ -47,7 +47,9 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
     refine: async (request, response) => (member === undefined ? response : asSeenBy(swarmPort(member), request, response)),
     needsNoToken: (request) => member !== undefined && isOpenWhileLocked(swarmPort(member), request),
     logs: (request, { token, signal }) =>
-      member !== undefined && isOfLogs(request.method, request.path) ? readLogs(swarmPort(member, token), request, signal) : undefined,
+      member !== undefined && isOfLogs(request.method, request.path)
+        ? readLogs(swarmPort(member, token), request, { signal, clock: options.platform.clock })
+        : undefined,
   };
   const scope = new Scope();
   // The engine asks for its networks when it starts, whether there is a cluster by then or not.

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ReadCache } from "../../src/agent/index.ts";
-import { CACHE_ENTRIES_MAX, CACHE_TTL_MS } from "../../src/agent/limits.ts";
+import { CACHE_ENTRIES_MAX, CACHE_MAX_BYTES, CACHE_REAUTHORIZE_WAIT_MS, CACHE_TTL_MS } from "../../src/agent/limits.ts";
 import { KvorumError } from "../../src/base/errors.ts";
 import type { Backend, MethodName, RequestOf } from "../../src/model/index.ts";
 import { TestLog } from "../http/scripted-backend.ts";
@@ -50,10 +50,10 @@ function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-function bench() {
+function bench(acl?: { readonly defaultToken: () => string; readonly tokenTtlMs: number }) {
   const clock = new HandClock();
   const backend = new HandBackend();
-  const cache = new ReadCache({ backend, clock, random: { int: () => 0, bytes: (count) => new Uint8Array(count) }, logger: new TestLog().logger });
+  const cache = new ReadCache({ backend, acl, clock, random: { int: () => 0, bytes: (count) => new Uint8Array(count) }, logger: new TestLog().logger });
   const services = (options: Partial<RequestOf<"Catalog.Services">["options"]> = {}, wish = ANY) =>
     cache.get("Catalog.Services", { nodeMeta: {}, options: { ...READ, ...options } }, wish, ignore);
   const datacenters = (wish = ANY) => cache.get("Catalog.Datacenters", {}, wish, ignore);
@@ -166,5 +166,33 @@ describe("ReadCache (Consul api-docs, agent caching)", () => {
     assert.ok(cache.size <= CACHE_ENTRIES_MAX);
     cache[Symbol.dispose]();
     assert.equal(cache.size, 0);
+  });
+});
+
+describe("ReadCache limits", () => {
+  it("evicts the least recently used entry when responses exceed the byte limit", async () => {
+    const { backend, cache, services } = bench();
+    const large = { ...tagsAt(5), value: { web: ["x".repeat(CACHE_MAX_BYTES / 5)] } };
+    for (const filter of ["a", "b", "c"]) await Promise.all([services({ filter }), backend.answer(large)]);
+    assert.equal(cache.size, 2);
+    assert.equal((await services({ filter: "c" })).hit, true);
+  });
+
+  it("serves a new request while every other entry has a waiter", async () => {
+    const { backend, services } = bench();
+    const reads = Array.from({ length: CACHE_ENTRIES_MAX + 1 }, (_, index) => services({ filter: String(index) }));
+    assert.equal(backend.asked.length, reads.length);
+    await Promise.all([...reads, ...reads.map(() => backend.answer(tagsAt(5)))]);
+  });
+
+  it("serves the cached response when the servers cannot authorize the token again", async () => {
+    const { backend, clock, services } = bench({ defaultToken: () => "t", tokenTtlMs: 30_000 });
+    await Promise.all([services(), backend.answer(tagsAt(5))]);
+    clock.turn(30_000);
+    await Promise.all([services().then(({ hit }) => assert.ok(hit)), backend.fail()]);
+    clock.turn(60_000);
+    const unanswered = services();
+    clock.turn(60_000 + CACHE_REAUTHORIZE_WAIT_MS);
+    assert.deepEqual((await unanswered).answer, tagsAt(5));
   });
 });

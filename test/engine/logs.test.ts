@@ -45,6 +45,19 @@ describe("logs of a service", () => {
     assert.match((await door.ask("GET", "/services/web/logs?stdout=1")).text, /incomplete log stream.*node h2 is not available/s);
   });
 
+  for (const hasTerminal of [false, true]) {
+    it(`report unreadable tasks and missing nodes ${hasTerminal ? "with" : "without"} a terminal`, async () => {
+      await using door = await withLogs(hasTerminal);
+      door.swarm.written = [
+        { kind: "fault", taskId: "t1", fault: "disk error" },
+        lines("t2", "stdout", "two"),
+        { kind: "missing", nodes: [{ id: "n2", name: "h2" }] },
+      ];
+      const { text } = await door.ask("GET", "/services/web/logs?stdout=1&stderr=1");
+      assert.match(text, /logs of this task are incomplete: disk error\n.*two\n.*node h2 is not available/s);
+    });
+  }
+
   it("are refused without a stream, for a tail that is no number, and of a service that is not there", async () => {
     await using door = await withLogs(false);
     const refusal = async (target: string): Promise<unknown> => ((await door.ask("GET", target)).json as { message: string }).message;

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type ByteString, utf8ToByteString } from "../../src/base/byte-string.ts";
-import { KvorumError } from "../../src/base/errors.ts";
+import { type ErrorCode, KvorumError } from "../../src/base/errors.ts";
+import { STATUS } from "../../src/http/errors.ts";
 import { JOURNAL_BEAT_MS } from "../../src/http/limits.ts";
 import type { ResponseOf } from "../../src/model/index.ts";
 import { type Clock, type MonotonicMs, realClock, type UnixMs } from "../../src/platform/index.ts";
@@ -172,6 +173,10 @@ describe("many reads on one connection", () => {
     for (const [target, complaint] of [
       ["/v1/watch", "Missing on"],
       ["/v1/watch?on=status/leader", "no read that can wait"],
+      ["/v1/watch?on=query/q/execute", "no read that can wait"],
+      ["/v1/watch?on=query/q/explain", "no read that can wait"],
+      ["/v1/watch?on=operator/autopilot/health", "no read that can wait"],
+      ["/v1/watch?on=engine/secrets", "no read that can wait"],
       ["/v1/watch?on=agent/self", "no read that can wait"],
       ["/v1/watch?on=kv/a%3Findex%3Dx", "Invalid index"],
     ] as const) {
@@ -179,5 +184,48 @@ describe("many reads on one connection", () => {
       assert.equal(statusOf(answer), 400);
       assert.ok(bodyOf(answer).includes(complaint), answer);
     }
+  });
+});
+
+describe("failures on a watch stream", () => {
+  const transient = ["no-leader", "not-leader", "leadership-lost", "timeout", "unavailable", "unknown-server"];
+  for (const code of Object.keys(STATUS) as ErrorCode[]) {
+    it(`reports ${code} with the status and text of the plain read`, async () => {
+      const fail = (): never => {
+        throw new KvorumError(code, "the reason");
+      };
+      const { port } = await start({ "KV.Get": fail, "Health.ServiceNodes": fail });
+      for (const read of ["kv/a", "health/service/web"]) {
+        const plain = await get(port, `/v1/${read}`);
+        const [first] = await follow(port, `/v1/watch?on=${read}`, { count: 1 });
+        const expected = [transient.includes(code) ? "retrying" : "refused", statusOf(plain), bodyOf(plain)];
+        assert.deepEqual([first?.event, first?.data.Status, first?.data.Body ?? ""], expected);
+      }
+    });
+  }
+
+  it("reports that a read works again after a temporary failure", async () => {
+    const keys = new Keys();
+    let calls = 0;
+    const { port } = await start({
+      "KV.Get": (request, onCancel) => {
+        if (++calls === 2) throw new KvorumError("no-leader", "No cluster leader");
+        return keys.script["KV.Get"]?.(request, onCancel) ?? assert.fail();
+      },
+    });
+    const events = await follow(port, "/v1/watch?on=kv/a", { count: 3 });
+    assert.deepEqual(
+      events.map(({ event }) => event),
+      ["change", "retrying", "resumed"],
+    );
+  });
+
+  it("encodes a raw value as base64 only if it is not valid UTF-8", async () => {
+    const values: Record<string, string> = { binary: "\xff\xfeA", text: "plain" };
+    const { port } = await start({ "KV.Get": ({ key }) => ({ value: { ...ENTRY, value: values[key] as ByteString }, meta: META }) });
+    const [binary] = await follow(port, "/v1/watch?on=kv/binary%3Fraw", { count: 1 });
+    const [text] = await follow(port, "/v1/watch?on=kv/text%3Fraw", { count: 1 });
+    assert.deepEqual(binary?.data, { Watch: "kv/binary?raw", Status: 200, Index: 42, Body: "//5B", Encoding: "base64" });
+    assert.deepEqual(text?.data, { Watch: "kv/text?raw", Status: 200, Index: 42, Body: "plain" });
   });
 });

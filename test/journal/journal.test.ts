@@ -68,3 +68,17 @@ describe("Journal", () => {
     assert.equal(woken, 1);
   });
 });
+
+describe("Journal limits", () => {
+  it("reports a gap to a follower that began while the journal was empty", () => {
+    const journal = journalOf(...Array.from({ length: 4_001 }, (_, index) => written("k", index)));
+    assert.equal(journal.read({ ...ALL, journal: "j" }, everything).hasGap, true);
+    assert.equal(journal.read(ALL, everything).hasGap, false);
+  });
+
+  it("counts keys and messages towards the byte limit", () => {
+    const large = "x".repeat(7 * 1024 * 1024);
+    const deployment: Happening = { kind: "deployment", service: "web", change: "created", message: large };
+    for (const what of [written(large, 1), deployment]) assert.equal(journalOf(what, what, what).read(ALL, everything).events.length, 2);
+  });
+});

@@ -46,3 +46,25 @@ describe("templates in a service's specification (Docker docs, create services u
     assert.throws(() => expandPayload('{{secret "no"}}', context), { code: "bad-request", message: /secret target no not found/ });
   });
 });
+
+describe("the size of expanded templates", () => {
+  const wide = '{{$a := printf "%900000s" "x"}}';
+  const oversized: Record<string, readonly string[]> = {
+    "a huge printf width": ['{{printf "%400000000s" "x"}}'],
+    "many wide verbs": [`{{printf "${"%900000s".repeat(1000)}" ${'"x" '.repeat(1000)}}}`],
+    "repeated output": [wide + "{{$a}}".repeat(1000)],
+    "repeated arguments": [`${wide}{{print ${"$a ".repeat(1000)}}}`],
+    "a variable that doubles": [`{{$a := "x"}}${"{{$a = print $a $a}}".repeat(40)}`],
+    "a long separator": [`${wide}{{join $a ${"1 ".repeat(1000)}}}`],
+    "nested loops without output": [`${"{{range $.Service.Labels}}".repeat(40)}${"{{end}}".repeat(40)}`],
+    "many variables together": Array.from({ length: 1000 }, () => '{{printf "%100000s" "x"}}'),
+  };
+  const context = { ...CONTEXT, service: { ...CONTEXT.service, labels: { a: "1", b: "2" } } };
+  for (const [name, templates] of Object.entries(oversized)) {
+    it(`is limited for ${name}`, () => {
+      const expected = { code: "bad-request", message: /exceeds the limit/ };
+      assert.throws(() => expandContainerSpec({ Env: templates.map((template) => `A=${template}`) }, context), expected);
+      assert.throws(() => expandPayload(templates.join(""), { ...context, env: [], secrets: new Map(), configs: new Map() }), expected);
+    });
+  }
+});

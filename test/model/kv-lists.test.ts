@@ -23,7 +23,7 @@ describe("lists of keys as JSON", () => {
     const entries = Array.from({ length: 10 }, (_, at) => entryOf(`k${at}`, "v".repeat(100), 7));
     const roomy = new KvLists(100_000);
     assert.equal(roomy.write("k", entries), roomy.write("k", [...entries]));
-    const narrow = new KvLists(3_000);
+    const narrow = new KvLists(12_000);
     const first = narrow.write("k", entries);
     narrow.write("l", entries);
     assert.notEqual(narrow.write("k", entries), first);

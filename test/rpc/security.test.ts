@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
+import { connect } from "node:net";
 import { after, describe, it } from "node:test";
 import { Scope } from "../../src/base/scope.ts";
 import { createAgentAuthority, issueAgentCertificate } from "../../src/certificates/index.ts";
-import { realPlatform, TlsContext } from "../../src/platform/index.ts";
+import { parseAddress, realPlatform, TlsContext } from "../../src/platform/index.ts";
 import { Rpc, type RpcSecurity } from "../../src/rpc/index.ts";
 import { until } from "../support/until.ts";
 import { backendOf, idOf, READ } from "./helpers.ts";
@@ -103,6 +104,15 @@ describe("Rpc by TLS", () => {
       if (fault === undefined) assert.equal((await greeting).id, called.self.id);
       else await assert.rejects(greeting, { code: "unavailable", message: fault });
     });
+
+  it("rejects an incomplete plaintext frame without waiting for the handshake timeout", async () => {
+    const server = await start(await securityOf({ verifyIncoming: true }));
+    const socket = connect(parseAddress(server.address));
+    socket.write(Buffer.concat([Buffer.of(0, 0, 1, 0), Buffer.alloc(9, 1)]));
+    let received = "";
+    for await (const chunk of socket) received += String(chunk);
+    assert.match(received, /TLS is required here/);
+  });
 
   it("believes a certificate for a while after its end where that is wanted", async () => {
     const late = await start(await securityOf({ verifyOutgoing: true }, { daysAgo: 3 }));

@@ -41,6 +41,11 @@ const FAULTS: readonly (readonly [template: string, reason: string])[] = [
 ];
 
 describe("a template of a prepared query", () => {
+  it("cannot expand a field without limit", () => {
+    const template = query({ name: "u-", template: { type: TYPE, regexp: "", removeEmptyTags: false } }, { service: "${name.full}".repeat(100) });
+    assert.throws(() => fillIn(template, `u-${"x".repeat(1000)}`), /exceeds the limit/);
+  });
+
   for (const [template, filled] of FILLED) {
     it(`is filled in as Consul does it: ${template}`, () => {
       const made = fillIn(query({ name: "u-", template: { type: TYPE, regexp: "^u-(.*)$", removeEmptyTags: false } }, { service: template }), "u-abc");

@@ -124,6 +124,17 @@ describe("the output of a service's tasks", { timeout: 60_000 }, () => {
     ]);
   });
 
+  it("reports an unavailable node to a follower without waiting for the end", async () => {
+    const cluster = new Cluster();
+    cluster.node("dead", undefined, "down");
+    cluster.task("one", "dead");
+    for await (const part of cluster.gather({ follow: true })) {
+      if (part.kind === "missing") continue;
+      assert.deepEqual(part, { kind: "fault", taskId: "one", fault: "node agent-dead is not available" });
+      break;
+    }
+  });
+
   it("of a service that has no tasks is nothing", async () => {
     assert.deepEqual(await textsOf(new Cluster().gather()), []);
   });

@@ -1,4 +1,5 @@
 import { goQuote } from "../go-quote.ts";
+import { joinBounded, MAX_FORMAT_WIDTH, TemplateBudget } from "./budget.ts";
 import { isList, isMap, isStruct, isTrue, printed, type TemplateFunction, type TemplateValue } from "./values.ts";
 
 /** The functions that every template of Go's has, but for `call`, `html`, `js` and `urlquery`. `and` and `or` get all their arguments. */
@@ -11,9 +12,9 @@ export const BUILT_IN: ReadonlyMap<string, TemplateFunction> = new Map<string, T
   ["slice", slice],
   [
     "print",
-    (...args) => args.map((one, place) => (place > 0 && typeof one !== "string" && typeof args[place - 1] !== "string" ? " " : "") + printed(one)).join(""),
+    (...args) => joinBounded(args, "", (one, place) => (place > 0 && typeof one !== "string" && typeof args[place - 1] !== "string" ? " " : "") + printed(one)),
   ],
-  ["println", (...args) => `${args.map(printed).join(" ")}\n`],
+  ["println", (...args) => `${joinBounded(args, " ", printed)}\n`],
   ["printf", (format, ...args) => formatted(String(format), args)],
   ["eq", (one, ...others) => others.some((other) => compare(one, other) === 0)],
   ["ne", (one, other) => compare(one, other) !== 0],
@@ -78,20 +79,19 @@ export function typeName(value: TemplateValue): string {
 /** Go's verbs `%v %s %d %q %x %t %%`, with width and flags `-` and `0`. */
 function formatted(format: string, args: readonly TemplateValue[]): string {
   let next = 0;
+  const budget = new TemplateBudget();
   const text = format.replace(/%([-0]*)(\d*)(?:\.(\d+))?([a-zA-Z%])/g, (_, flags: string, width: string, precision: string | undefined, verb: string) => {
     if (verb === "%") return "%";
     if (next >= args.length) return `%!${verb}(MISSING)`;
     const shown = withVerb(verb, args[next++], precision);
     const pad = Number(width || 0);
+    if (pad > MAX_FORMAT_WIDTH) throw new Error(`width ${width} exceeds the limit of ${MAX_FORMAT_WIDTH}`);
+    budget.spend(Math.max(pad, shown.length));
     if (flags.includes("-")) return shown.padEnd(pad);
     return shown.padStart(pad, flags.includes("0") ? "0" : " ");
   });
-  return next < args.length
-    ? `${text}%!(EXTRA ${args
-        .slice(next)
-        .map((one) => `${typeName(one)}=${printed(one)}`)
-        .join(", ")})`
-    : text;
+  if (next === args.length) return text;
+  return `${text}%!(EXTRA ${joinBounded(args.slice(next), ", ", (one) => `${typeName(one)}=${printed(one)}`)})`;
 }
 
 function withVerb(verb: string, value: TemplateValue, precision: string | undefined): string {

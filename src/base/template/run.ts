@@ -1,4 +1,5 @@
 import { unreachable } from "../assert.ts";
+import { STEP_COST, TemplateBudget } from "./budget.ts";
 import { placeOf, TemplateFault } from "./fault.ts";
 import { BUILT_IN, typeName } from "./functions.ts";
 import type { Branch, Command, Node, Operand, Pipe, Template } from "./syntax.ts";
@@ -13,11 +14,16 @@ class ValueFault extends Error {
   }
 }
 
-/** Fills a template in. A missing key of a map is an error. Throws `TemplateFault` with Go's text. */
-export function fillTemplate(template: Template, data: TemplateValue, functions: ReadonlyMap<string, TemplateFunction> = new Map()): string {
+/** Fills a template in. A missing key of a map is an error. Throws `TemplateFault` with Go's text, or when `budget` is exhausted. */
+export function fillTemplate(
+  template: Template,
+  data: TemplateValue,
+  functions: ReadonlyMap<string, TemplateFunction> = new Map(),
+  budget = new TemplateBudget(),
+): string {
   const { name, text, nodes } = template;
   try {
-    return new Filling(text, functions, data).list(nodes, data);
+    return new Filling(text, functions, data, budget).list(nodes, data);
   } catch (error) {
     if (!(error instanceof ValueFault)) throw error;
     const { at, end, told } = error.operand;
@@ -28,27 +34,35 @@ export function fillTemplate(template: Template, data: TemplateValue, functions:
 
 class Filling {
   readonly #text: string;
+  readonly #budget: TemplateBudget;
   readonly #functions: ReadonlyMap<string, TemplateFunction>;
   /** Innermost last. */
   readonly #variables: [name: string, value: TemplateValue][];
 
-  constructor(text: string, functions: ReadonlyMap<string, TemplateFunction>, data: TemplateValue) {
+  constructor(text: string, functions: ReadonlyMap<string, TemplateFunction>, data: TemplateValue, budget: TemplateBudget) {
+    this.#budget = budget;
     this.#text = text;
     this.#functions = functions;
     this.#variables = [["$", data]];
   }
 
   list(nodes: readonly Node[], dot: TemplateValue): string {
+    this.#budget.spend(STEP_COST * (nodes.length + 1));
     return nodes.map((node) => this.#node(node, dot)).join("");
+  }
+
+  #charged<T extends TemplateValue>(value: T): T {
+    this.#budget.spend(typeof value === "string" ? value.length : 1);
+    return value;
   }
 
   #node(node: Node, dot: TemplateValue): string {
     switch (node.kind) {
       case "text":
-        return node.text;
+        return this.#charged(node.text);
       case "print": {
         const value = this.#pipe(node.pipe, dot);
-        return node.pipe.variables.length === 0 ? printed(value) : "";
+        return node.pipe.variables.length === 0 ? this.#charged(printed(value)) : "";
       }
       case "if":
       case "with": {
@@ -109,9 +123,9 @@ class Filling {
     }
     const call = this.#functions.get(head.name) ?? BUILT_IN.get(head.name);
     if (call === undefined) throw new ValueFault(`${JSON.stringify(head.name)} is not a defined function`, head);
-    const args = [...given.map((operand) => this.#operand(operand, dot)), ...piped];
+    const args = [...given.map((operand) => this.#charged(this.#operand(operand, dot))), ...piped];
     try {
-      return call(...args);
+      return this.#charged(call(...args));
     } catch (error) {
       if (error instanceof ValueFault || !(error instanceof Error)) throw error;
       throw new ValueFault(`error calling ${head.name}: ${error.message}`, head);

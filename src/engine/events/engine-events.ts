@@ -1,7 +1,9 @@
 import type { IncomingMessage } from "node:http";
+import { KvorumError } from "../../base/errors.ts";
 import { isJsonObject } from "../../base/json.ts";
 import { parseJson } from "../../base/json-parse.ts";
 import type { Engine } from "../../docker/index.ts";
+import { MAX_EVENTS_BACKLOG_BYTES } from "../limits.ts";
 import type { TimedEvent } from "./log.ts";
 import { formatTime } from "./time.ts";
 
@@ -27,6 +29,7 @@ export async function* engineEvents(engine: Engine, { since, until, filters, sig
   for await (const piece of stream as AsyncIterable<string>) {
     const lines = (rest + piece).split("\n");
     rest = lines.pop() ?? "";
+    if (rest.length > MAX_EVENTS_BACKLOG_BYTES) throw new KvorumError("too-large", `The engine sent an event of more than ${MAX_EVENTS_BACKLOG_BYTES} bytes`);
     for (const line of lines) {
       const event = line.trim() === "" ? undefined : parseJson(line);
       if (isJsonObject(event)) yield { event, at: BigInt((event["timeNano"] as number | bigint | undefined) ?? 0) };

@@ -3,9 +3,10 @@ import type { ServerResponse } from "node:http";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../base/json.ts";
 import { framed } from "../../docker/index.ts";
 import type { EngineResponse, LogLine, LogSource, TaskLogs } from "../../model/index.ts";
-import { goJsonTime } from "../../platform/index.ts";
+import { type Clock, goJsonTime } from "../../platform/index.ts";
 import { apiHeaders, refusal } from "../answer.ts";
 import { whyNotManager } from "../cluster.ts";
+import { MAX_LOG_PREFIXES } from "../limits.ts";
 import type { ApiFacts } from "../node-engine.ts";
 import type { EngineApiContext } from "../own.ts";
 import type { SwarmPort } from "../ports.ts";
@@ -29,13 +30,13 @@ export function isOfLogs(method: string, path: string): boolean {
 
 /** `GET /services/{id}/logs` and `GET /tasks/{id}/logs`, no faster than the client reads. `undefined`: it has been sent. */
 export async function serveLogs(
-  { port }: EngineApiContext,
+  { port, platform }: EngineApiContext,
   response: ServerResponse,
   { facts, ...call }: LogsCall & { readonly facts: ApiFacts },
 ): Promise<EngineResponse | undefined> {
   const gone = new AbortController();
   response.once("close", () => gone.abort());
-  const logs = await readLogs(port, call, gone.signal);
+  const logs = await readLogs(port, call, { signal: gone.signal, clock: platform.clock });
   if (!("chunks" in logs)) return logs;
   response.writeHead(200, apiHeaders(facts));
   response.flushHeaders();
@@ -50,7 +51,11 @@ export async function serveLogs(
  * What the tasks of a service, or one task, have written, from all nodes; or why it cannot be had. With a terminal the lines come as they are, otherwise framed
  * by the stream they belong to.
  */
-export async function readLogs(port: SwarmPort, call: LogsCall, signal: AbortSignal): Promise<EngineResponse | { readonly chunks: AsyncIterable<Buffer> }> {
+export async function readLogs(
+  port: SwarmPort,
+  call: LogsCall,
+  { signal, clock }: { readonly signal: AbortSignal; readonly clock: Clock },
+): Promise<EngineResponse | { readonly chunks: AsyncIterable<Buffer> }> {
   const why = whyNotManager(port.state());
   if (why !== undefined) return refusal(503, why);
   const options = logOptionsOf(new URLSearchParams(call.query));
@@ -64,29 +69,38 @@ export async function readLogs(port: SwarmPort, call: LogsCall, signal: AbortSig
 
   const hasTerminal = terminalOf(source);
   const writers = new Writers(async (taskId) => (await ask(`/tasks/${taskId}`)).body as JsonValue);
-  return { chunks: shown(port.logs(of, { wish: options.wish, signal }), { options, hasTerminal, writers }) };
+  return { chunks: shown(port.logs(of, { wish: options.wish, signal }), { options, hasTerminal, writers, clock }) };
 }
 
 interface Look {
   readonly options: LogOptions;
   readonly hasTerminal: boolean;
   readonly writers: Writers;
+  readonly clock: Clock;
 }
 
-async function* shown(pieces: AsyncIterable<TaskLogs>, { options, hasTerminal, writers }: Look): AsyncGenerator<Buffer> {
+async function* shown(pieces: AsyncIterable<TaskLogs>, { options, hasTerminal, writers, clock }: Look): AsyncGenerator<Buffer> {
   const missing: string[] = [];
   for await (const piece of pieces) {
     if (piece.kind === "missing") missing.push(...piece.nodes.map(({ id: node, name }) => `node ${name || node} is not available`));
-    else if (piece.kind === "lines") {
+    else {
       const prefix = options.details ? await writers.describe(piece.taskId) : "";
-      const all = piece.lines.map((line) => {
+      const lines = piece.kind === "lines" ? piece.lines : [errorLine(piece.fault, clock)];
+      const all = lines.map((line) => {
         const bytes = lineBytes(line, prefix, options);
         return hasTerminal ? bytes : framed(STREAMS[line.stream], bytes);
       });
       yield Buffer.concat(all);
     }
   }
-  if (missing.length > 0 && !hasTerminal) yield framed(FAULT_STREAM, Buffer.from(incomplete(missing)));
+  if (missing.length === 0) return;
+  const warning = Buffer.from(incomplete(missing));
+  yield hasTerminal ? warning : framed(FAULT_STREAM, warning);
+}
+
+/** Reports a gap in one task's output on stderr. The error stream would end every task's logs. */
+function errorLine(reason: string, clock: Clock): LogLine {
+  return { stream: "stderr", at: clock.wall(), text: Buffer.from(`kvorum: the logs of this task are incomplete: ${reason.replaceAll("\n", " ")}`) };
 }
 
 function lineBytes({ at, text }: LogLine, prefix: string, { timestamps }: LogOptions): Buffer {
@@ -114,6 +128,7 @@ class Writers {
     const task = await this.#task(taskId);
     const { NodeID = "", ServiceID = "" } = isJsonObject(task) ? task : {};
     const text = `com.docker.swarm.node.id=${NodeID},com.docker.swarm.service.id=${ServiceID},com.docker.swarm.task.id=${taskId} `;
+    if (this.#known.size >= MAX_LOG_PREFIXES) this.#known.clear();
     this.#known.set(taskId, text);
     return text;
   }

@@ -5,6 +5,7 @@ import { formatLogJson, formatLogLine, type LogLevel, type MetricsReport } from 
 import { bytesAnswer, emptyAnswer, jsonAnswer } from "../answer.ts";
 import { badRequest, listOfErrors } from "../errors.ts";
 import { need } from "../guarded-agent.ts";
+import { streamLog } from "../log-stream.ts";
 import { asked, NO_BODY, pathPart, type Route } from "../route.ts";
 
 /** Consul api-docs, agent: what it tells of itself. */
@@ -73,9 +74,7 @@ export const agentRoutes: readonly Route[] = [
       need(context.may, context.may.allows("agent", context.config.nodeName, "read"));
       const level = logLevel(call.query.get("loglevel"));
       const format = call.query.has("logjson") ? formatLogJson : formatLogLine;
-      return bytesAnswer("text/plain; charset=utf-8", {
-        listen: (write) => context.platform.log.listen(level, (line) => void write(`${format(line)}\n`)),
-      });
+      return bytesAnswer("text/plain; charset=utf-8", streamLog(context.platform, level, format));
     },
   },
   {

@@ -7,7 +7,8 @@ import { goJsonTime } from "../../platform/index.ts";
 import { bytesAnswer, jsonAnswer, type Live } from "../answer.ts";
 import type { Call } from "../call.ts";
 import { badRequest } from "../errors.ts";
-import { JOURNAL_BEAT_MS, JOURNAL_EVENTS, JOURNAL_EVENTS_MAX } from "../limits.ts";
+import { JOURNAL_BEAT_MS, JOURNAL_EVENTS, JOURNAL_EVENTS_MAX, JOURNAL_FOLLOW_EVENTS } from "../limits.ts";
+import { formatEndEvent, SLOW_CLIENT_EVENT } from "../live-response.ts";
 import { parseUint } from "../numbers.ts";
 import { writeOptions } from "../reads.ts";
 import { asked, NO_BODY, type Route, type RouteContext } from "../route.ts";
@@ -26,16 +27,21 @@ export const journalRoutes: readonly Route[] = [
       asked("key", "text", "Only writes to keys that begin so"),
       asked("values", "presence", "Only writes to exactly `key`, with what it held before and after"),
       asked("after", "text", "Only events after the one with this ID; a `Last-Event-ID` header does the same"),
-      asked("limit", "integer", `At most so many, the newest; ${JOURNAL_EVENTS} when left out, ${JOURNAL_EVENTS_MAX} at most`),
+      asked(
+        "limit",
+        "integer",
+        `At most so many, the newest; ${JOURNAL_EVENTS} when left out, ${JOURNAL_EVENTS_MAX} at most. With \`follow\` it limits only the initial history`,
+      ),
       asked("token", "text", "Shows what this token may read"),
     ],
     body: NO_BODY,
     answers: { 200: "A list of ID, Time, Kind and what belongs to the kind, the oldest first", 400: "A parameter is at fault" },
     async handle(call, context) {
       const request = requestOf(call, context);
-      const first = await context.backend.call("Journal.Read", request);
-      if (!call.query.has("follow") && !call.header("accept").includes("text/event-stream"))
-        return jsonAnswer(writeJson(first.events.map((event) => shown(event, first.journal))));
+      const follows = call.query.has("follow") || call.header("accept").includes("text/event-stream");
+      const resumes = follows && (request.journal !== "" || request.after > 0);
+      const first = await context.backend.call("Journal.Read", resumes ? { ...request, limit: JOURNAL_FOLLOW_EVENTS } : request);
+      if (!follows) return jsonAnswer(writeJson(first.events.map((event) => shown(event, first.journal))));
       return bytesAnswer("text/event-stream; charset=utf-8", stream(context, request, first), ["Cache-Control", "no-store", "X-Accel-Buffering", "no"]);
     },
   },
@@ -44,7 +50,9 @@ export const journalRoutes: readonly Route[] = [
 function requestOf(call: Call, context: RouteContext): Asked {
   const { query } = call;
   const kinds = query.get("kind") === "" ? [] : query.get("kind").split(",").map(kindOf);
-  const [, journal = "", after = "0"] = /^(?:(\w+)\.)?(\d{0,15})$/.exec(query.get("after") || call.header("last-event-id")) ?? [];
+  const position = /^(?:(\w+)\.)?(\d{0,15})$/.exec(query.get("after") || call.header("last-event-id"));
+  if (position === null) throw badRequest("Invalid after or Last-Event-ID: expected the ID of an event");
+  const [, journal = "", after = "0"] = position;
   const limit = query.has("limit") ? parseUint(query.get("limit")) : BigInt(JOURNAL_EVENTS);
   if (typeof limit === "string") throw badRequest(`Invalid limit: ${limit}`);
   const values = query.has("values");
@@ -70,18 +78,19 @@ function kindOf(word: string): Happening["kind"] {
 /** Begins with what there is already, then sends what comes. A comment every few seconds shows that the connection lives. */
 function stream(context: RouteContext, request: Asked, first: JournalPage): Live {
   return {
-    listen(write, end) {
+    listen(sink) {
       let isOpen = true;
       const follow = async (): Promise<void> => {
         for (let page = first; isOpen; ) {
-          if (!write(textOf(page))) return end(); // too slow: it comes back with the last id that it has
-          page = await context.backend.call("Journal.Read", { ...request, journal: page.journal, after: page.last, waitMs: JOURNAL_BEAT_MS });
+          if (!sink.write(textOf(page))) return sink.end(SLOW_CLIENT_EVENT);
+          await new Promise<void>((resolve) => sink.afterEncoding(resolve));
+          const next = { journal: page.journal, after: page.last, limit: JOURNAL_FOLLOW_EVENTS, waitMs: JOURNAL_BEAT_MS };
+          page = await context.backend.call("Journal.Read", { ...request, ...next });
         }
       };
       follow().catch((error: unknown) => {
         passBugs(error);
-        write(`event: end\ndata: ${writeJson(messageOf(error))}\n\n`);
-        end();
+        sink.end(formatEndEvent(messageOf(error)));
       });
       return {
         [Symbol.dispose]: () => {

@@ -30,7 +30,7 @@ export const txnRoutes: readonly Route[] = [
       200: "Results; with X-Kvorum-Warning when a node that was written to has a live agent",
       400: "The body cannot be read",
       409: "Errors: nothing was done",
-      413: "Too large, or too many operations",
+      413: "Too large, too many operations, or it reads more than 64 MiB",
     },
     async handle(call, context) {
       const request = decodeBody(call.body, (body) => decodeTxn(body, context.config.datacenter), "Failed to parse body: ");

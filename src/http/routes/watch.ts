@@ -10,6 +10,9 @@ import { asked, NO_BODY, type Route } from "../route.ts";
 import { RouteTable } from "../table.ts";
 import { type Watched, WatchStream } from "../watch-stream.ts";
 
+/** Reads that accept `index` but never block, so a stream would miss their changes. */
+const NON_BLOCKING_PATHS = [/^\/v1\/operator\//, /^\/v1\/query\/.*\/(execute|explain)$/, /^\/v1\/engine\/(?!(services|tasks|nodes)$)/];
+
 let table: RouteTable | undefined;
 
 /** Kvorum's own: what would be a connection for each blocking query, on one. */
@@ -34,7 +37,7 @@ export const watchRoutes: readonly Route[] = [
     ],
     body: NO_BODY,
     answers: {
-      200: "Events `change`, and `refused` for a read that has ended: `Watch` (the read as it was asked for), `Status`, `Index`, and `Body`, its answer",
+      200: "Events `change`; `refused` for a read that has ended; `retrying` and `resumed` around a temporary failure. Each has `Watch` (the read as requested), `Status`, `Index` and `Body`, and `Encoding` if the body is base64. `end` disconnects a slow client",
       400: "A parameter is at fault",
     },
     handle(call, context) {
@@ -62,13 +65,14 @@ function watchedBy(call: Call, reads: RouteTable): readonly Watched[] {
   const last = call.header("last-event-id");
   const known = /^\d{1,15}(\.\d{1,15})*$/.test(last) ? last.split(".").map(Number) : [];
   return names.map((name, at) => {
-    const where = resolve(`/v1/${name.replace(/^\/?(v1\/)?/, "")}`, reads);
+    const url = `/v1/${name.replace(/^\/?(v1\/)?/, "")}`;
+    const where = resolve(url, reads);
     const route = where.kind === "endpoint" ? where.endpoint.byMethod.get("GET") : undefined;
     const query = where.kind === "endpoint" ? Query.parse(where.rawQuery) : undefined;
-    if (where.kind !== "endpoint" || route === undefined || query === undefined)
+    if (where.kind !== "endpoint" || route === undefined || query === undefined || NON_BLOCKING_PATHS.some((path) => path.test(where.path)))
       throw badRequest(`Cannot follow "${name}": it is no read that can wait for an index`);
     const index = query.has("index") ? parseUint(query.get("index")) : 0n;
     if (typeof index === "string") throw badRequest(`Cannot follow "${name}": Invalid index`);
-    return { name, where, route, index: (known.length === names.length ? known[at] : undefined) ?? Number(index) };
+    return { name, url, where, route, index: (known.length === names.length ? known[at] : undefined) ?? Number(index) };
   });
 }

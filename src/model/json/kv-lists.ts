@@ -1,3 +1,4 @@
+import { flatString } from "../../base/flat-string.ts";
 import { quoteJsonBytes } from "../../base/json.ts";
 import { JsonBytes } from "../../base/json-bytes.ts";
 import type { KvEntry } from "../kv.ts";
@@ -7,7 +8,14 @@ interface Written {
   readonly entries: readonly KvEntry[];
   readonly ends: Uint32Array;
   readonly bytes: Buffer;
+  /** All the memory that caching this list keeps alive. */
+  readonly retainedBytes: number;
 }
+
+/** Approximate cost of the objects around one list: map entry, arrays and buffers. */
+const LIST_OVERHEAD_BYTES = 1536;
+/** Approximate cost of one entry, excluding its key and value. */
+const ENTRY_OVERHEAD_BYTES = 160;
 
 /**
  * Writes lists of keys as `writeKvEntry` has them. Of the lists that were asked for last it keeps the text: a list in which nothing has changed is
@@ -19,6 +27,8 @@ export class KvLists {
   readonly #maxBytes: number;
   readonly #out = new JsonBytes();
   #keptBytes = 0;
+  /** The last list that was too large to cache. Its readers share it until it is collected. */
+  #oversized: WeakRef<Written> | undefined;
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
@@ -26,19 +36,19 @@ export class KvLists {
 
   /** `name`: under which the same list is asked for again. Nobody may write to what it gives. */
   write(name: string, entries: readonly KvEntry[]): Buffer {
-    const before = this.#kept.get(name);
+    const cached = this.#kept.get(name);
+    const before = cached ?? this.#oversized?.deref();
     const same = before === undefined ? 0 : sameFrom(before, 0, entries, 0);
     if (before !== undefined && same === entries.length && same === before.entries.length) {
-      this.#kept.delete(name);
-      this.#kept.set(name, before);
+      if (cached !== undefined) this.#keep(name, cached);
       return before.bytes;
     }
-    const written = this.#writeAnew(entries, before);
+    const written = this.#writeAnew(name, entries, before);
     this.#keep(name, written);
     return written.bytes;
   }
 
-  #writeAnew(entries: readonly KvEntry[], before: Written | undefined): Written {
+  #writeAnew(name: string, entries: readonly KvEntry[], before: Written | undefined): Written {
     const out = this.#out;
     const ends = new Uint32Array(entries.length);
     const known = before?.entries ?? [];
@@ -61,14 +71,19 @@ export class KvLists {
       for (const last = at + same; at < last; at++, seen++) ends[at] = (before.ends[seen] as number) + moved;
     }
     out.ascii("]");
-    return { entries, ends, bytes: out.take() };
+    const bytes = out.take();
+    return { entries, ends, bytes, retainedBytes: estimateRetainedBytes(name, entries, bytes) };
   }
 
   #keep(name: string, written: Written): void {
     this.#forget(name);
-    if (written.bytes.length > this.#maxBytes) return;
-    this.#kept.set(name, written);
-    this.#keptBytes += written.bytes.length;
+    if (written.retainedBytes > this.#maxBytes) {
+      this.#oversized = new WeakRef(written);
+      return;
+    }
+    // The name may be a slice of a much longer request line.
+    this.#kept.set(flatString(name), written);
+    this.#keptBytes += written.retainedBytes;
     for (const oldest of this.#kept.keys()) {
       if (this.#keptBytes <= this.#maxBytes) return;
       this.#forget(oldest);
@@ -76,9 +91,19 @@ export class KvLists {
   }
 
   #forget(name: string): void {
-    this.#keptBytes -= this.#kept.get(name)?.bytes.length ?? 0;
+    this.#keptBytes -= this.#kept.get(name)?.retainedBytes ?? 0;
     this.#kept.delete(name);
   }
+}
+
+/**
+ * Counts the text, the compressed copy that lives as long as the text does, and the entries, which
+ * the store may have deleted or, on a client agent, never held.
+ */
+function estimateRetainedBytes(name: string, entries: readonly KvEntry[], text: Buffer): number {
+  let bytes = LIST_OVERHEAD_BYTES + name.length + text.buffer.byteLength + text.length;
+  for (const { key, value } of entries) bytes += ENTRY_OVERHEAD_BYTES + key.length + value.length;
+  return bytes;
 }
 
 function startOf({ ends }: Written, at: number): number {

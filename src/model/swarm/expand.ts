@@ -1,9 +1,13 @@
 import { BadRequestError, messageOf } from "../../base/errors.ts";
+import { joinBounded, TemplateBudget } from "../../base/template/budget.ts";
 import { fillTemplate } from "../../base/template/run.ts";
 import { parseTemplate } from "../../base/template/syntax.ts";
 import type { TemplateFunction, TemplateValue } from "../../base/template/values.ts";
 import type { TaskRow } from "./rows.ts";
 import type { ContainerSpec, Labels, Mount } from "./spec.ts";
+
+/** Characters that all templates of one container may process together. Linux limits a process's environment to about half of this. */
+const MAX_SPEC_EXPANSION_LENGTH = 4 * 1024 * 1024;
 
 /** What templates in a service's specification may name. Docker docs, create services using templates. */
 export interface ExpansionContext {
@@ -26,7 +30,8 @@ export function taskName({ serviceName, slot, nodeId, id }: Pick<TaskRow, "servi
 
 /** Fills in the templates of host name, environment and mounts. Throws `bad-request` in Swarm's words. */
 export function expandContainerSpec(spec: ContainerSpec, context: ExpansionContext): ContainerSpec {
-  const fill = (text: string): string => (text.includes("{{") ? fillTemplate(parseTemplate("expansion", text), dataOf(context), FUNCTIONS) : text);
+  const budget = new TemplateBudget(MAX_SPEC_EXPANSION_LENGTH);
+  const fill = (text: string): string => (text.includes("{{") ? fillTemplate(parseTemplate("expansion", text), dataOf(context), FUNCTIONS, budget) : text);
   const { Hostname: hostname, Env: env, Mounts: mounts } = spec;
   return {
     ...spec,
@@ -49,7 +54,7 @@ export function expandPayload(payload: string, context: PayloadContext): string 
 }
 
 /** The separator comes first. */
-const FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map([["join", (separator, ...parts) => parts.map(String).join(String(separator))]]);
+const FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map([["join", (separator, ...parts) => joinBounded(parts, String(separator), String)]]);
 
 function dataOf({ service, node, task }: ExpansionContext, type = "*template.Context"): TemplateValue {
   const slot = task.slot === 0 ? node.id : String(task.slot);

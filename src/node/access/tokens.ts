@@ -3,6 +3,7 @@ import type { AgentTokens } from "../../config/index.ts";
 /** The agent's own tokens, which may be changed while it runs. */
 export class OwnTokens {
   #tokens: AgentTokens;
+  readonly #listeners = new Set<() => void>();
 
   constructor(tokens: AgentTokens) {
     this.#tokens = tokens;
@@ -34,5 +35,12 @@ export class OwnTokens {
 
   set(changes: Partial<AgentTokens>): void {
     this.#tokens = { ...this.#tokens, ...changes };
+    for (const listener of this.#listeners) listener();
+  }
+
+  /** Calls `listener` whenever a token has been set. */
+  onChange(listener: () => void): Disposable {
+    this.#listeners.add(listener);
+    return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 }

@@ -1,4 +1,5 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { collectBytes } from "../../base/byte-collector.ts";
 import { BadRequestError, messageOf } from "../../base/errors.ts";
 import { isJsonObject, type JsonObject } from "../../base/json.ts";
 import { parseJson } from "../../base/json-parse.ts";
@@ -43,14 +44,8 @@ export function refusalOf(why: string): JsonObject {
 }
 
 async function bodyOf(request: IncomingMessage): Promise<JsonObject> {
-  const chunks: Buffer[] = [];
-  let size = 0;
-  for await (const chunk of request as AsyncIterable<Buffer>) {
-    size += chunk.length;
-    if (size > MAX_REQUEST_BYTES) throw new BadRequestError("The request is too large");
-    chunks.push(chunk);
-  }
-  const body = size === 0 ? {} : parseJson(Buffer.concat(chunks).toString("utf8"));
+  const bytes = await collectBytes(request, MAX_REQUEST_BYTES, () => new BadRequestError("The request is too large"));
+  const body = bytes.length === 0 ? {} : parseJson(bytes.toString("utf8"));
   if (!isJsonObject(body)) throw new BadRequestError("The request is not a JSON object");
   return body;
 }

@@ -42,6 +42,10 @@ function lineOf({ stream, payload }: Frame): LogLine {
   return { stream: stream === 2 ? "stderr" : "stdout", at: parseJsonTime(payload.toString("latin1", 0, blank)) || 0, text: payload.subarray(blank + 1, end) };
 }
 
+/** A longer line is split. A task that draws a progress bar may never write a newline. */
+const MAX_TERMINAL_LINE_BYTES = 1024 * 1024;
+const MAX_TIMESTAMP_BYTES = 64;
+
 /** Makes a frame of each line. */
 class TerminalReader {
   #rest: Buffer = Buffer.alloc(0);
@@ -55,6 +59,12 @@ class TerminalReader {
       begin = end + 1;
     }
     this.#rest = all.subarray(begin);
+    if (this.#rest.length > MAX_TERMINAL_LINE_BYTES) {
+      frames.push({ stream: 1, payload: this.#rest });
+      // The remainder becomes a line of its own, with the same timestamp.
+      const timestampEnd = this.#rest.subarray(0, MAX_TIMESTAMP_BYTES).indexOf(SPACE) + 1;
+      this.#rest = this.#rest.subarray(0, timestampEnd);
+    }
     return frames;
   }
 }

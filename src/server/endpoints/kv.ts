@@ -3,6 +3,7 @@ import { KvorumError } from "../../base/errors.ts";
 import type { KvEntry, KvWrite, RequestOf, TxnAnswer, TxnError, TxnOp } from "../../model/index.ts";
 import { done, propose, type ServerContext } from "../context.ts";
 import { settleTxn } from "./registration.ts";
+import { checkTxnReadSize } from "./txn-size.ts";
 
 /** Consul api-docs, KV store. False: the condition did not hold, or the key is under lock-delay. */
 export async function applyKv(context: ServerContext, { write }: RequestOf<"KV.Apply">): Promise<boolean> {
@@ -32,6 +33,7 @@ export async function applyTxn(context: ServerContext, { ops }: RequestOf<"Txn.A
   const settled = settleTxn(ops);
   const errors = [...settled.errors, ...ops.flatMap((op, opIndex) => lockDelayError(context, op, opIndex))].sort((a, b) => a.opIndex - b.opIndex);
   if (errors.length > 0) return { results: [], errors };
+  checkTxnReadSize(context.state, ops);
   const { clock } = context.platform;
   const began = clock.now();
   const removes = settled.ops.some((op) => (op.kind === "service" || op.kind === "check") && (op.verb === "delete" || op.verb === "delete-cas"));

@@ -21,6 +21,7 @@ import { joinVersion } from "./node-tokens.ts";
 import { foundBy, queryNotFound, resolveQuery } from "./query-resolve.ts";
 import { checkQueryId } from "./query-rules.ts";
 import { settleTxn } from "./registration.ts";
+import { checkTxnReadSize } from "./txn-size.ts";
 
 /** The methods that read the replicated state and tell an index. */
 export type ReadMethodName = MethodsBy<"state">;
@@ -90,6 +91,7 @@ function nodeName({ node }: { readonly node: CatalogNode }): string {
 }
 
 function readTxn(state: StateStore, ops: readonly TxnOp[]): Indexed<TxnAnswer> {
+  checkTxnReadSize(state, ops);
   const { errors } = settleTxn(ops);
   return errors.length === 0 ? state.readTxn(ops) : { ...state.readTxn([]), value: { results: [], errors } };
 }

@@ -1,5 +1,6 @@
 import { readArchive, refuseForeignState, writeArchive } from "../../archive/index.ts";
 import { passBugs } from "../../base/assert.ts";
+import { ByteCollector } from "../../base/byte-collector.ts";
 import { KvorumError, messageOf } from "../../base/errors.ts";
 import { asIndex, asTerm } from "../../base/ids.ts";
 import type { Streams } from "../../model/index.ts";
@@ -132,21 +133,16 @@ async function* inTurns(snapshot: StateSnapshot, clock: Clock): AsyncGenerator<U
 
 /** The same bytes in pieces that fit one log entry each. */
 async function* inPieces(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  let gathered: Uint8Array[] = [];
-  let size = 0;
+  const gathered = new ByteCollector();
   for await (const chunk of chunks) {
     for (let at = 0; at < chunk.byteLength; ) {
-      const part = chunk.subarray(at, at + restorePieceBytes - size);
-      gathered.push(part);
-      size += part.byteLength;
+      const part = chunk.subarray(at, at + restorePieceBytes - gathered.size);
+      gathered.add(part);
       at += part.byteLength;
-      if (size < restorePieceBytes) continue;
-      yield Buffer.concat(gathered, size);
-      gathered = [];
-      size = 0;
+      if (gathered.size === restorePieceBytes) yield gathered.take();
     }
   }
-  if (size > 0) yield Buffer.concat(gathered, size);
+  if (gathered.size > 0) yield gathered.take();
 }
 
 async function* releasing(chunks: AsyncIterable<Uint8Array>, snapshot: StateSnapshot): AsyncGenerator<Uint8Array> {

@@ -1,4 +1,5 @@
 import { unreachable } from "../../base/assert.ts";
+import { MAX_QUERY_FIELD_LENGTH } from "../limits.ts";
 import { EvaluationFault, type Expression, type Operator, type Place, type Term, type Value } from "./expression.ts";
 import { formatFloat, parseFloat64, parseInt64 } from "./go-numbers.ts";
 
@@ -16,7 +17,7 @@ export function evaluate(expression: Expression, meaning: TemplateVariables): Va
     case "variable":
       return meaning.variables.get(expression.name) ?? "";
     case "joined":
-      return expression.parts.map((part) => textOf(evaluate(part, meaning))).join("");
+      return joinParts(expression.parts.map((part) => textOf(evaluate(part, meaning))));
     case "call":
       return meaning.functions.get(expression.name)?.(wholeOf(evaluate(expression.argument, meaning))) ?? "";
     case "sum":
@@ -24,6 +25,12 @@ export function evaluate(expression: Expression, meaning: TemplateVariables): Va
     default:
       return unreachable(expression);
   }
+}
+
+function joinParts(parts: readonly string[]): string {
+  const length = parts.reduce((sum, part) => sum + part.length, 0);
+  if (length > MAX_QUERY_FIELD_LENGTH) throw new EvaluationFault(`expansion exceeds the limit of ${MAX_QUERY_FIELD_LENGTH} characters`);
+  return parts.join("");
 }
 
 export function textOf(value: Value): string {

@@ -1,0 +1,61 @@
+/** Approximate heap cost of one buffer object. */
+const CHUNK_OVERHEAD_BYTES = 256;
+/** Overhead that is always tolerated, so that ordinary input is copied only once. */
+const MIN_OVERHEAD_BYTES = 64 * 1024;
+const EMPTY = Buffer.alloc(0);
+
+/**
+ * Accumulates chunks in at most twice their total size plus 64 KiB, however the sender splits them.
+ * A plain array costs hundreds of bytes for each one-byte chunk, and a chunk that is a view keeps
+ * its whole parent buffer alive.
+ */
+export class ByteCollector {
+  #chunks: Uint8Array[] = [];
+  #size = 0;
+  #overheadBytes = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Appends a chunk, which the caller must not modify afterwards. */
+  add(chunk: Uint8Array): void {
+    if (chunk.length === 0) return;
+    const previous = this.#chunks.at(-1);
+    this.#chunks.push(chunk);
+    this.#size += chunk.length;
+    if (previous === undefined) return;
+    const unusedBytes = chunk.buffer === previous.buffer ? 0 : chunk.buffer.byteLength - chunk.length;
+    this.#overheadBytes += CHUNK_OVERHEAD_BYTES + unusedBytes;
+    if (this.#overheadBytes <= Math.max(MIN_OVERHEAD_BYTES, this.#size)) return;
+    this.#chunks = [Buffer.concat(this.#chunks, this.#size)];
+    this.#overheadBytes = 0;
+  }
+
+  /** Returns the bytes collected so far and empties the collector. */
+  take(): Buffer {
+    const [first = EMPTY] = this.#chunks;
+    const bytes = this.#chunks.length <= 1 && Buffer.isBuffer(first) ? first : Buffer.concat(this.#chunks, this.#size);
+    this.#chunks = [];
+    this.#size = 0;
+    this.#overheadBytes = 0;
+    return bytes;
+  }
+}
+
+/** Reads a stream to its end. Stops and throws `tooLarge()` as soon as it exceeds `maxBytes`. */
+export async function collectBytes(source: AsyncIterable<Uint8Array>, maxBytes: number, tooLarge: () => Error): Promise<Buffer> {
+  const collector = new ByteCollector();
+  for await (const chunk of source) {
+    if (collector.size + chunk.length > maxBytes) throw tooLarge();
+    collector.add(chunk);
+  }
+  return collector.take();
+}
+
+/** Copies bytes into an allocation of exactly their size, for a cache that counts their length. */
+export function exactCopy(bytes: Uint8Array): Buffer {
+  const copy = Buffer.allocUnsafeSlow(bytes.length);
+  copy.set(bytes);
+  return copy;
+}

@@ -1,0 +1,35 @@
+import { TemplateFault } from "./fault.ts";
+
+/** Longest text that a template function may build, and the default budget, in characters. */
+export const MAX_TEMPLATE_LENGTH = 16 * 1024 * 1024;
+/** Largest width of a `printf` verb, as in Go. */
+export const MAX_FORMAT_WIDTH = 1_000_000;
+/** Charged for each evaluated node and loop iteration, so that silent loops are bounded too. */
+export const STEP_COST = 8;
+
+/** Limits the text, final or intermediate, that one or more templates may process. */
+export class TemplateBudget {
+  readonly #limit: number;
+  #spent = 0;
+
+  constructor(limit = MAX_TEMPLATE_LENGTH) {
+    this.#limit = limit;
+  }
+
+  /** Throws `TemplateFault` once the total exceeds the limit. */
+  spend(characters: number): void {
+    this.#spent += characters;
+    if (this.#spent > this.#limit) throw new TemplateFault(`template: expansion exceeds the limit of ${this.#limit} characters`);
+  }
+}
+
+/** Formats and joins items. Throws `TemplateFault` before the text exceeds the maximum length. */
+export function joinBounded<T>(items: readonly T[], separator: string, format: (item: T, index: number) => string): string {
+  const budget = new TemplateBudget();
+  const parts = items.map((item, index) => {
+    const part = format(item, index);
+    budget.spend(part.length + separator.length);
+    return part;
+  });
+  return parts.join(separator);
+}

@@ -1,0 +1,28 @@
+import { KvorumError } from "../../base/errors.ts";
+import type { KvEntry, TxnOp } from "../../model/index.ts";
+import type { StateStore } from "../../state/index.ts";
+import { MAX_TXN_READ_BYTES } from "../limits.ts";
+
+/** Approximate size of one result in the response, excluding its key and value. */
+const RESULT_OVERHEAD_BYTES = 128;
+
+/**
+ * Throws `too-large` if a transaction would read more than its response may hold. This runs before
+ * the transaction is proposed, so a rejected one has written nothing.
+ */
+export function checkTxnReadSize(state: Pick<StateStore, "kv">, ops: readonly TxnOp[]): void {
+  let bytes = 0;
+  for (const op of ops) {
+    for (const { key, value } of entriesReadBy(state, op)) bytes += RESULT_OVERHEAD_BYTES + key.length + value.length;
+    if (bytes <= MAX_TXN_READ_BYTES) continue;
+    const advice = "Split it, or read the keys in pages with ?recurse&limit";
+    throw new KvorumError("too-large", `Transaction reads more than ${MAX_TXN_READ_BYTES / 2 ** 20} MiB and was not applied. ${advice}`);
+  }
+}
+
+function entriesReadBy({ kv }: Pick<StateStore, "kv">, op: TxnOp): readonly KvEntry[] {
+  if (op.kind !== "kv") return [];
+  if (op.op.verb === "get-tree") return kv.list(op.op.prefix).value;
+  const entry = op.op.verb === "get" ? kv.get(op.op.key).value : undefined;
+  return entry === undefined ? [] : [entry];
+}

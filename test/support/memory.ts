@@ -1,0 +1,16 @@
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+
+setFlagsFromString("--expose-gc");
+const collectGarbage = runInNewContext("gc") as () => void;
+
+export const MIB = 1024 * 1024;
+
+/** Returns the bytes that this process keeps alive, on the heap and in buffers. */
+export function liveBytes(): number {
+  // Buffers are freed in the background after one collection; the next one waits for that.
+  collectGarbage();
+  collectGarbage();
+  const { heapUsed, arrayBuffers } = process.memoryUsage();
+  return heapUsed + arrayBuffers;
+}

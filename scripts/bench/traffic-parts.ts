@@ -51,7 +51,14 @@ function node(address: string, path: TrafficPath): { tell(changes: Omit<TrafficC
     if (line.includes("Opened a published port")) opened += 1;
   };
   const platform = realPlatform(new Scope(), { log: { level: "info", write } });
-  const traffic = new Traffic({ ...platform, logger: platform.log.logger, file: "", hosts: [address], path, openSockets: TcpSockets.open });
+  const traffic = new Traffic({
+    ...platform,
+    logger: platform.log.logger,
+    file: "",
+    hosts: [address],
+    firewall: path === "agent" ? undefined : { path, allowedCidrs: [] },
+    openSockets: TcpSockets.open,
+  });
   let version = 0;
   let answer: (changes: TrafficChanges) => void = () => undefined;
   let asked: () => void = () => undefined;

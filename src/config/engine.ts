@@ -1,3 +1,4 @@
+import { parseCidr } from "./ip.ts";
 import type { Reader } from "./reader.ts";
 import type { EngineSettings } from "./runtime.ts";
 
@@ -15,7 +16,11 @@ export function engineSettings(from: Reader): EngineSettings {
   const spareSandboxes = from.number("spare_sandboxes", 0);
   if (spareSandboxes < 0 || spareSandboxes > MAX_SPARE_SANDBOXES)
     from.errors.push(`spare_sandboxes must be from 0 to ${MAX_SPARE_SANDBOXES}, not ${spareSandboxes}`);
+  const taskPortAllowedCidrs = from.strings("task_port_allowed_cidrs").map((cidr) => cidr.trim());
+  for (const cidr of taskPortAllowedCidrs)
+    if (parseCidr(cidr) === undefined) from.errors.push(`task_port_allowed_cidrs must list networks such as 10.0.0.0/8, not ${JSON.stringify(cidr)}`);
   return {
+    taskPortAllowedCidrs,
     host: none ? NO_ENGINE : addressAt(from, "engine"),
     api: addressAt(from, "engine_api"),
     processes,

@@ -91,6 +91,8 @@ export interface EngineSettings {
   readonly spareSandboxes: number;
   /** Who brings connections from published ports to tasks. */
   readonly publishPath: "auto" | "agent" | "kernel";
+  /** CIDR blocks that may connect to the node ports of tasks, in addition to the cluster's nodes. */
+  readonly taskPortAllowedCidrs: readonly string[];
 }
 
 /** The whole configuration of one agent, merged, checked and frozen. Every duration is in milliseconds. */

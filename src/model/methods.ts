@@ -213,7 +213,7 @@ export const METHODS = {
    * `partial`: tasks that have changed are enough, without the rest of their services.
    */
   "Swarm.Traffic": write(
-    { nodeId: text, seen: text, busy: list(text), closed: optional(pairs), partial: optional(flag), waitMs: finite },
+    { nodeId: text, seen: text, busy: list(text), closed: optional(pairs), partial: optional(flag), nodesDigest: optional(text), waitMs: finite },
     gives<TrafficChanges>(),
   ),
   /** Takes a task of this node out of all traffic. `false`: after `waitMs`, some node may still send it something. */

@@ -3,6 +3,7 @@ import { newSwarmId, type TrafficChanges, type TrafficQuestion } from "../model/
 import { pause } from "../platform/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import { TRAFFIC_GONE_MS, TRAFFIC_TAKEN_MS } from "./limits.ts";
+import { NodeAddressList } from "./node-addresses.ts";
 import { TrafficTable } from "./traffic-table.ts";
 
 /** A node that balances traffic, and what it knows. */
@@ -23,6 +24,9 @@ interface Follower {
 export class TrafficDirectory {
   readonly #context: OrchestratorContext;
   readonly #table = new TrafficTable();
+  readonly #addresses = new NodeAddressList();
+  /** Digest of the node addresses when waiting nodes were last woken. */
+  #announcedDigest = "";
   readonly #followers = new Map<string, Follower>();
   /** Wakes nodes that wait for changes, and tasks that wait for nodes. */
   readonly #nodes = new Set<() => void>();
@@ -32,6 +36,8 @@ export class TrafficDirectory {
   /** Grows when this server ceases to lead. */
   #term = 0;
   #armed = false;
+  /** Whether any node has requested the node addresses. Until then they are not computed. */
+  #servesAddresses = false;
   /** From then on, nodes that have not asked send no traffic. */
   #knownAt = 0;
   #closed = false;
@@ -61,7 +67,7 @@ export class TrafficDirectory {
     return this.#followers.get(nodeId)?.closed[port] ?? "";
   }
 
-  async changes({ nodeId, seen, busy, closed = {}, partial = false, waitMs }: TrafficQuestion): Promise<TrafficChanges> {
+  async changes({ nodeId, seen, busy, closed = {}, partial = false, nodesDigest, waitMs }: TrafficQuestion): Promise<TrafficChanges> {
     const [name, version] = seen.split("/");
     const known = name === this.#name ? Number(version) : 0;
     const follower = this.#followers.get(nodeId) ?? { version: 0, busy: new Set(), closed: {}, waiting: 0, gone: undefined };
@@ -71,8 +77,10 @@ export class TrafficDirectory {
     follower.busy = new Set(busy);
     follower.closed = closed;
     follower.waiting += 1;
+    this.#servesAddresses ||= nodesDigest !== undefined;
     wake(this.#tasks);
-    await this.#until(() => this.#table.version > known, { waitMs, among: this.#nodes });
+    const nodes = () => (nodesDigest === undefined ? undefined : this.#addresses.since(this.#context.view(), nodesDigest));
+    await this.#until(() => this.#table.version > known || nodes()?.addresses !== undefined, { waitMs, among: this.#nodes });
     follower.waiting -= 1;
     if (follower.waiting === 0) {
       follower.gone = this.#context.platform.clock.after(TRAFFIC_GONE_MS, () => {
@@ -80,7 +88,8 @@ export class TrafficDirectory {
         wake(this.#tasks);
       });
     }
-    return { seen: `${this.#name}/${this.#table.version}`, ...this.#table.since(known, partial) };
+    const addresses = nodes();
+    return { seen: `${this.#name}/${this.#table.version}`, ...this.#table.since(known, partial), ...(addresses && { nodes: addresses }) };
   }
 
   /** Nodes that do not say what they know are waited for only shortly: they may hang. */
@@ -123,6 +132,13 @@ export class TrafficDirectory {
     }
   }
 
+  #addressesChanged(): boolean {
+    if (!this.#servesAddresses) return false;
+    const before = this.#announcedDigest;
+    this.#announcedDigest = this.#addresses.since(this.#context.view(), before).digest;
+    return this.#announcedDigest !== before;
+  }
+
   #arm(): void {
     if (this.#armed) return;
     this.#armed = true;
@@ -130,7 +146,7 @@ export class TrafficDirectory {
       this.#armed = false;
       const { version } = this.#table;
       this.#table.absorb(this.#context.view());
-      if (this.#table.version !== version) {
+      if (this.#table.version !== version || this.#addressesChanged()) {
         wake(this.#nodes);
         wake(this.#tasks);
       } else if (this.#nodes.size + this.#tasks.size > 0) this.#arm();

@@ -75,3 +75,27 @@ export function engineNetworkOf(request: JsonObject): EngineNetwork {
     encrypted: text("encrypted") === "true",
   };
 }
+
+/**
+ * Decodes an entry of the engine's `GET /networks`. Returns `undefined` unless it is a network of
+ * this driver.
+ */
+export function decodeListedNetwork({ Driver, Options, IPAM, Internal }: JsonObject): EngineNetwork | undefined {
+  if (Driver !== DRIVER || !isJsonObject(Options) || Options["id"] === undefined) return undefined;
+  const configs = isJsonObject(IPAM) && isJsonArray(IPAM["Config"]) ? IPAM["Config"].filter(isJsonObject) : [];
+  const pools = configs.map(({ Subnet = "", Gateway = "" }) => {
+    const [address = ""] = String(Gateway).split("/");
+    const [, bits] = String(Subnet).split("/");
+    return { Pool: Subnet, Gateway: address === "" ? "" : `${address}/${bits}` };
+  });
+  return engineNetworkOf({ Options: { [GENERIC]: Options, [INTERNAL]: Internal === true }, IPv4Data: pools });
+}
+
+/** Validates a saved entry. */
+export function isEngineNetwork(value: unknown): value is EngineNetwork {
+  if (typeof value !== "object" || value === null) return false;
+  const { id, local, vxlanId, port, mtu, subnets, gateways }: Partial<Record<keyof EngineNetwork, unknown>> = value;
+  const isText = (field: unknown): boolean => typeof field === "string";
+  const isTextList = (field: unknown): boolean => Array.isArray(field) && field.every(isText);
+  return [id, local].every(isText) && [vxlanId, port, mtu].every(Number.isInteger) && [subnets, gateways].every(isTextList);
+}

@@ -1,7 +1,8 @@
-import { KvorumError } from "../base/errors.ts";
+import { passBugs } from "../base/assert.ts";
+import { KvorumError, messageOf } from "../base/errors.ts";
 import { SerialQueue } from "../base/serial-queue.ts";
-import type { Files } from "../platform/index.ts";
-import type { EngineNetwork } from "./engine-network.ts";
+import type { Files, Logger } from "../platform/index.ts";
+import { type EngineNetwork, isEngineNetwork } from "./engine-network.ts";
 import { MAX_WAITING_CHANGES } from "./limits.ts";
 
 const FILE = "overlay.json";
@@ -19,15 +20,22 @@ export class KnownNetworks {
     this.#networks = networks;
   }
 
-  /** Rejects with `disk` and `corrupt`. */
-  static async read(files: Files, folder: string): Promise<KnownNetworks> {
+  /** Skips a file or entries that cannot be read: they are recovered from the engine later. */
+  static async read(files: Files, folder: string, logger: Logger): Promise<KnownNetworks> {
     const path = `${folder}/${FILE}`;
-    const text = (await files.read(path))?.toString("utf8") ?? "{}";
+    const networks = new Map<string, EngineNetwork>();
     try {
-      return new KnownNetworks(files, folder, new Map(Object.entries(JSON.parse(text) as Record<string, EngineNetwork>)));
+      const saved: object = JSON.parse((await files.read(path))?.toString("utf8") ?? "{}");
+      for (const [engineId, network] of Object.entries(saved)) if (isEngineNetwork(network)) networks.set(engineId, network);
     } catch (error) {
-      throw new KvorumError("corrupt", `${path} is damaged: it is not JSON`, { cause: error });
+      passBugs(error);
+      logger.warn("Failed to read the saved overlay networks; recovering them from the engine", { file: path, error: messageOf(error) });
     }
+    return new KnownNetworks(files, folder, networks);
+  }
+
+  has(engineId: string): boolean {
+    return this.#networks.has(engineId);
   }
 
   all(): readonly EngineNetwork[] {
@@ -37,7 +45,8 @@ export class KnownNetworks {
   /** Throws `not-found`. */
   get(engineId: string): EngineNetwork {
     const network = this.#networks.get(engineId);
-    if (network === undefined) throw new KvorumError("not-found", "the agent does not know this network any more: remove it and its containers");
+    if (network === undefined)
+      throw new KvorumError("not-found", "the agent has not recovered this network from the engine yet; try again after the node has joined its cluster");
     return network;
   }
 

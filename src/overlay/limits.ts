@@ -1,7 +1,3 @@
-/** One run of `ip` or `bridge`, milliseconds: ten thousand entries take less than a second. */
-export const COMMAND_MS = 30_000;
-/** Output of one run: ten thousand entries are some two megabytes. */
-export const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
 /** Changes of devices that may wait for their turn: more than a node has containers. */
 export const MAX_WAITING_CHANGES = 10_000;
 /** What VXLAN adds to a packet, bytes, over IPv4 and IPv6. RFC 7348. */
@@ -20,7 +16,7 @@ export const TUNNEL_KEEPALIVE_S = 25;
 /** How long a WireGuard process may take to begin, milliseconds, and how often it is looked for. */
 export const TUNNEL_START_MS = 10_000;
 export const TUNNEL_LOOK_MS = 50;
-/** How often a node with a tunnel checks that it is still there, milliseconds: a WireGuard process can be killed. */
-export const TUNNEL_CHECK_MS = 5_000;
-/** Pause before rules are written again that the kernel did not take, milliseconds. */
-export const RULES_AGAIN_MS = 10_000;
+/** Time for the engine to move a new veth end into its container. Later it counts as a leftover. */
+export const JOIN_GRACE_MS = 120_000;
+/** How long a stopped task's container may take its address back, as in `docker restart`. */
+export const RESTART_GRACE_MS = 60_000;

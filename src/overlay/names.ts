@@ -19,6 +19,8 @@ export const bridgeOf = (vxlanId: number): string => `${BRIDGE}${vxlanId}`;
 export const vxlanOf = (vxlanId: number): string => `${VXLAN}${vxlanId}`;
 export const portOf = (endpointId: string): string => PORT + endpointId.slice(0, ID_CHARACTERS);
 export const insideOf = (endpointId: string): string => INSIDE + endpointId.slice(0, ID_CHARACTERS);
+/** Returns the name of the container's end of the veth pair that `port` belongs to. */
+export const peerOf = (port: string): string => INSIDE + port.slice(PORT.length);
 export const isPort = (device: string): boolean => device.startsWith(PORT);
 
 /** The network that a bridge or VXLAN device is for; `undefined`: it is neither. */
@@ -34,6 +36,12 @@ export function vxlanIdOf(device: string): number | undefined {
 export function macOf(address: string): string {
   const bytes = address.includes(":") ? tailOfIpv6(address) : address.split(".").map(Number);
   return ["02", "42", ...bytes.map((byte) => byte.toString(16).padStart(2, "0"))].join(":");
+}
+
+/** Returns a locally administered address for a network's bridge. It differs from every `macOf`. */
+export function bridgeMacOf(vxlanId: number): string {
+  const bytes = [vxlanId >> 16, (vxlanId >> 8) & 0xff, vxlanId & 0xff];
+  return ["02", "4b", "56", ...bytes.map((byte) => byte.toString(16).padStart(2, "0"))].join(":");
 }
 
 /** Its last 32 bits: those that differ within a subnet. */

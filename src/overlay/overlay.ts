@@ -1,13 +1,14 @@
-import { passBugs } from "../base/assert.ts";
 import { KvorumError, messageOf } from "../base/errors.ts";
+import type { JsonObject } from "../base/json.ts";
 import type { Scope } from "../base/scope.ts";
+import { Reconciler } from "../hostnet/index.ts";
 import type { NetworkRow, NodeNetworks, ProgrammedNetwork, Read } from "../model/index.ts";
 import { type Logger, leaveStandIn, NamespaceNetwork, type Network, pause, type RealPlatform, relieveStandIn } from "../platform/index.ts";
 import { Devices } from "./devices.ts";
-import { type EngineNetwork, type EngineSettings, isEncrypted, settingsOf } from "./engine-network.ts";
-import { Kernel } from "./kernel.ts";
+import { decodeListedNetwork, type EngineNetwork, type EngineSettings, isEncrypted, settingsOf } from "./engine-network.ts";
+import { Kernel, namespacePath } from "./kernel.ts";
 import { KnownNetworks } from "./known-networks.ts";
-import { RETRY_MAX_MS, RETRY_MIN_MS, TUNNEL_BYTES, TUNNEL_CHECK_MS, USUAL_MTU, VXLAN_BYTES } from "./limits.ts";
+import { RETRY_MAX_MS, RETRY_MIN_MS, TUNNEL_BYTES, USUAL_MTU, VXLAN_BYTES } from "./limits.ts";
 import { DRIVER, NAMESPACE } from "./names.ts";
 import { type AddressCluster, OwnAddresses } from "./own-addresses.ts";
 import { addressDriver } from "./plugin/address-driver.ts";
@@ -16,7 +17,7 @@ import { refusalOf, servePlugin } from "./plugin/server.ts";
 import { programmedNetwork } from "./programmed.ts";
 import { type Reach, reachOf } from "./reach.ts";
 import type { NetworkHere } from "./service-rules.ts";
-import { Tunnel } from "./tunnel.ts";
+import { isTunnelKey, Tunnel } from "./tunnel.ts";
 import { VirtualAddresses } from "./virtual-addresses.ts";
 
 const SOCKET_FOLDER = "/run/docker/plugins";
@@ -52,7 +53,7 @@ export interface OverlaySource extends AddressCluster {
  */
 export class Overlay {
   /** Where containers on these networks reach this node: at the gateway of each. The sender's address tells which container it is. */
-  readonly network: Network = new NamespaceNetwork(`/run/netns/${NAMESPACE}`);
+  readonly network: Network = new NamespaceNetwork(namespacePath(NAMESPACE));
   /** Each service has one on each of its networks. */
   readonly virtualAddresses: VirtualAddresses;
   readonly #with: OverlayOptions;
@@ -64,7 +65,9 @@ export class Overlay {
   #reach: ReadonlyMap<string, Reach> = new Map();
   #source: OverlaySource | undefined;
   #said: NodeNetworks | undefined;
-  readonly #addresses = new OwnAddresses({ cluster: () => this.#cluster(), said: () => this.#said });
+  readonly #addresses: OwnAddresses;
+  readonly #deviceReconciler: Reconciler;
+  readonly #tunnelReconciler: Reconciler;
   #onAttachable: (networks: readonly NetworkRow[]) => void = () => undefined;
   #port = 0;
   #address = "";
@@ -76,8 +79,15 @@ export class Overlay {
     this.#with = options;
     this.#known = known;
     this.#kernel = new Kernel(options.platform.processes);
-    this.#devices = new Devices(this.#kernel, options.processId);
-    this.#tunnel = new Tunnel(this.#kernel, options.platform.clock);
+    const { logger, processId } = options;
+    const { clock } = options.platform;
+    // A VXLAN ID can be reused after its network is removed, so the latest entry applies.
+    const findNetwork = (vxlanId: number) => known.all().findLast((network) => network.vxlanId === vxlanId);
+    this.#devices = new Devices({ kernel: this.#kernel, clock, processId, findNetwork });
+    this.#tunnel = new Tunnel(this.#kernel, clock);
+    this.#addresses = new OwnAddresses({ clock, cluster: () => this.#cluster(), said: () => this.#said });
+    this.#deviceReconciler = new Reconciler({ clock, logger, subject: "overlay devices", reconcile: () => this.#reconcileDevices() });
+    this.#tunnelReconciler = new Reconciler({ clock, logger, subject: "the tunnel of encrypted networks", reconcile: () => this.#tunnel.reconcile() });
     this.virtualAddresses = new VirtualAddresses({
       kernel: this.#kernel,
       devices: this.#devices,
@@ -88,13 +98,17 @@ export class Overlay {
     });
   }
 
-  /** Takes over what is there, and answers the engine from now on. Rejects with `unavailable` where this machine has no such networks for this process. */
+  /**
+   * Adopts existing devices and rules, and serves the engine's plugin calls. Rejects if this process
+   * cannot create overlay networks at all. Leftovers that cannot be repaired are only logged.
+   */
   static async open(scope: Scope, options: OverlayOptions): Promise<Overlay> {
     const { files } = options.platform;
-    const overlay = new Overlay(options, await KnownNetworks.read(files, options.folder));
-    await overlay.#devices.takeOver();
-    scope.use(overlay.virtualAddresses);
-    await overlay.virtualAddresses.open();
+    const overlay = new Overlay(options, await KnownNetworks.read(files, options.folder, options.logger));
+    await overlay.#kernel.probe();
+    await overlay.#kernel.makeNamespace(NAMESPACE);
+    scope.use(await overlay.#kernel.pinNamespace(NAMESPACE, options.processId));
+    for (const part of [overlay.virtualAddresses, overlay.#deviceReconciler, overlay.#tunnelReconciler]) scope.use(part);
     await files.makeFolder(SOCKET_FOLDER);
     const calls = {
       "Plugin.Activate": () => ACTIVATED,
@@ -111,10 +125,14 @@ export class Overlay {
     };
     const path = `${SOCKET_FOLDER}/${DRIVER}.sock`;
     await relieveStandIn(path);
+    const server = await servePlugin(path, calls, options.logger);
     scope.defer(() => {
       if (overlay.#known.all().length > 0) leaveStandIn({ path, ...WHILE_AWAY });
     });
-    scope.use(await servePlugin(path, calls, options.logger));
+    scope.use(server);
+    // Holding the socket proves that no other agent on this host manages the devices.
+    await Promise.all([overlay.#deviceReconciler.request(), overlay.#tunnelReconciler.request()]);
+    await overlay.virtualAddresses.renew();
     return overlay;
   }
 
@@ -123,7 +141,6 @@ export class Overlay {
     this.#address = source.address;
     this.#source = source;
     scope.spawn("overlay networks", (signal) => this.#follow(source, signal));
-    scope.spawn("overlay tunnel", (signal) => this.#keepTunnel(signal));
   }
 
   /** Whether a container of this node is on one of the networks. */
@@ -142,8 +159,21 @@ export class Overlay {
 
   /** What the kernel has of a network; `undefined`: no container of this node is on it. */
   async programmed(networkId: string): Promise<ProgrammedNetwork | undefined> {
-    const network = this.#known.all().find(({ id, vxlanId }) => id === networkId && this.#devices.has(vxlanId));
+    const network = this.#devices.networks.find(({ id }) => id === networkId);
     return network && programmedNetwork(this.#kernel, network.vxlanId, { balances: this.virtualAddresses.path === "kernel" });
+  }
+
+  /** Recovers networks from the engine's `GET /networks`, in case the saved ones were lost. */
+  async adopt(listed: readonly JsonObject[]): Promise<void> {
+    let recovered = false;
+    for (const entry of listed) {
+      const engineId = String(entry["Id"]);
+      const network = this.#known.has(engineId) ? undefined : decodeListedNetwork(entry);
+      if (network === undefined) continue;
+      await this.#known.add(engineId, network);
+      recovered = true;
+    }
+    if (recovered) await this.#deviceReconciler.request();
   }
 
   /** A container with this address, without a prefix length, is about to be made for a task. */
@@ -182,16 +212,21 @@ export class Overlay {
     await this.#tunnel.open({ address: this.#address, port: this.#port + 1, mtu: (await this.#mtu()) - TUNNEL_BYTES[this.#version] });
   }
 
-  async #keepTunnel(signal: AbortSignal): Promise<void> {
-    const { platform, logger } = this.#with;
-    while (!signal.aborted) {
-      try {
-        if (await this.#tunnel.repair()) logger.warn("The tunnel of encrypted networks had gone and was started again");
-      } catch (error) {
-        passBugs(error);
-        logger.error("Cannot start the tunnel of encrypted networks again", { error: messageOf(error) });
-      }
-      await pause(platform.clock, TUNNEL_CHECK_MS, signal);
+  async #reconcileDevices(): Promise<boolean> {
+    const before = this.#devices.networks;
+    const changed = await this.#devices.reconcile();
+    const after = this.#devices.networks;
+    if (after.length !== before.length || after.some((network) => !before.includes(network))) {
+      await this.#updateReach();
+      await this.virtualAddresses.renew();
+    }
+    return changed;
+  }
+
+  async #updateReach(): Promise<void> {
+    for (const { id, vxlanId } of this.#devices.networks) {
+      const reach = this.#reach.get(id);
+      if (reach !== undefined) await this.#devices.setReach(vxlanId, reach);
     }
   }
 
@@ -218,10 +253,7 @@ export class Overlay {
     this.#said = said;
     this.#port = said.dataPathPort;
     this.#reach = reachOf(said, source.nodeId);
-    for (const { id, vxlanId } of this.#known.all()) {
-      const reach = this.#reach.get(id);
-      if (reach !== undefined) await this.#devices.reaches(vxlanId, reach);
-    }
+    await this.#updateReach();
     this.#heardFirst();
     this.#onAttachable(said.attachable);
     await this.#addresses.settle();
@@ -241,7 +273,7 @@ export class Overlay {
     const others = new Set(encrypted.flatMap(({ members }) => Object.keys(members)).filter((id) => id !== nodeId));
     const peers = [...others].sort().flatMap((id) => {
       const { address = "", tunnelKey = "" } = nodes[id] ?? {};
-      return address === "" || tunnelKey === "" ? [] : [{ address, key: tunnelKey }];
+      return address === "" || !isTunnelKey(tunnelKey) ? [] : [{ address, key: tunnelKey }];
     });
     await this.#tunnel.setPeers(peers);
     if (nodes[nodeId]?.tunnelKey !== this.#tunnel.publicKey) await publish(this.#tunnel.publicKey);
@@ -255,14 +287,15 @@ export class Overlay {
   async #join(network: EngineNetwork, endpointId: string): Promise<{ readonly device: string; readonly subnets: readonly string[] }> {
     if (network.encrypted) await this.#openTunnel();
     const device = await this.#devices.attach(network, endpointId, this.#reach.get(network.id));
+    await this.#updateReach(); // the cluster may have changed while the devices were being created
     await this.virtualAddresses.renew();
     return { device, subnets: network.subnets.length > 1 ? network.subnets : [] };
   }
 
   #networksHere(): readonly NetworkHere[] {
-    return this.#known.all().flatMap(({ id, vxlanId, gateways }) => {
+    return this.#devices.networks.flatMap(({ id, vxlanId, gateways }) => {
       const own = gateways.filter((one) => !one.includes(":"));
-      return own.length === 0 || !this.#devices.has(vxlanId) ? [] : [{ id, vxlanId, gateways: own }];
+      return own.length === 0 ? [] : [{ id, vxlanId, gateways: own }];
     });
   }
 }

@@ -1,4 +1,6 @@
 import type { NodeNetworks } from "../model/index.ts";
+import type { Clock } from "../platform/index.ts";
+import { RESTART_GRACE_MS } from "./limits.ts";
 import type { AddressSource } from "./plugin/address-driver.ts";
 
 /** Who gives addresses to containers that are no tasks. */
@@ -11,6 +13,7 @@ export interface AddressCluster {
 }
 
 export interface OwnAddressesOptions {
+  readonly clock: Pick<Clock, "now">;
   /** Throws `unavailable` for a node that is in no cluster. */
   cluster(): AddressCluster;
   /** What the cluster said last; `undefined`: nothing yet. */
@@ -26,6 +29,11 @@ export class OwnAddresses implements AddressSource {
   readonly #given = new Set<string>();
   /** What the cluster is to get back as soon as it can be asked. */
   readonly #owed = new Set<string>();
+  /**
+   * Release times of task addresses. `docker restart` releases a container's address and requests
+   * it again, and the cluster may have ended the task in between.
+   */
+  readonly #released = new Map<string, number>();
 
   constructor(options: OwnAddressesOptions) {
     this.#with = options;
@@ -37,7 +45,9 @@ export class OwnAddresses implements AddressSource {
   }
 
   isOfTask(networkId: string, address: string): boolean {
-    return this.#tasks.has(`${networkId} ${address}`) || this.#isKnownTask(networkId, address);
+    const key = `${networkId} ${address}`;
+    this.#expireReleased();
+    return this.#tasks.has(key) || this.#released.has(key) || this.#isKnownTask(networkId, address);
   }
 
   async take(networkId: string, wanted: string): Promise<string> {
@@ -48,8 +58,13 @@ export class OwnAddresses implements AddressSource {
 
   async giveBack(networkId: string, address: string): Promise<void> {
     const which = `${networkId} ${address}`;
-    this.#given.delete(which);
-    if (this.#tasks.delete(which) || this.#isKnownTask(networkId, address)) return;
+    const wasGiven = this.#given.delete(which);
+    const isTask = this.#tasks.delete(which) || this.#isKnownTask(networkId, address);
+    // A network that is not attachable has only tasks, even if this run has not seen them start.
+    const onlyTasks = !wasGiven && this.#with.said()?.attachable.some(({ id }) => id === networkId) === false;
+    this.#expireReleased();
+    if (isTask || onlyTasks) this.#released.set(which, this.#with.clock.now());
+    if (isTask) return;
     this.#owed.add(which);
     await this.settle();
   }
@@ -71,6 +86,11 @@ export class OwnAddresses implements AddressSource {
       await this.#with.cluster().detach(networkId, address);
       this.#owed.delete(which);
     }
+  }
+
+  #expireReleased(): void {
+    const now = this.#with.clock.now();
+    for (const [key, releasedAt] of this.#released) if (now - releasedAt > RESTART_GRACE_MS) this.#released.delete(key);
   }
 
   /** What an earlier life of the agent has announced, the cluster knows. */

@@ -1,4 +1,6 @@
 import { isIPv4 } from "node:net";
+import type { Chains, Hook, RuleSet, Tables } from "../hostnet/index.ts";
+import { canonicalCidr } from "../hostnet/index.ts";
 import type { TrafficService, TrafficTask } from "../model/index.ts";
 
 /** A network that has containers on this node. */
@@ -10,31 +12,40 @@ export interface NetworkHere {
   readonly gateways: readonly string[];
 }
 
-/** Rules of iptables by their chains, as `iptables-save` writes them, without the name of the chain. */
-export type Chains = ReadonlyMap<string, readonly string[]>;
-export interface ServiceRules {
-  readonly nat: Chains;
-  readonly raw: Chains;
-}
-
 /** Leads from the address of each service to its own chain, which chooses one of its tasks. */
 const SERVICES = "KVORUM-SERVICES";
 /** A task that reaches itself by the address of its service would get packets from itself: they come from the gateway instead. */
 const SELF = "KVORUM-SELF";
 const UDP = "KVORUM-UDP";
 
-/** Needs all that other rules need of the kernel. It is called from nowhere, and goes with the next change. */
+/** Never called. It uses every kernel feature that the other rules need, so a gap shows early. */
 const TRIAL = "KVORUM-TRIAL";
-/** Says that all of them are there. */
-export const LAST_CALL = `-A POSTROUTING -m conntrack --ctstate DNAT -j ${SELF}`;
-/** What calls these chains. Containers pass nothing on to other networks, though the kernel has to forward packets for the rules to work. */
-export const CALLS: readonly string[] = [
-  ...["*filter", "-A FORWARD -m physdev ! --physdev-is-bridged -j DROP", "COMMIT"],
-  ...["*raw", `:${UDP} - [0:0]`, `:${TRIAL} - [0:0]`, `-A ${TRIAL} -p udp -j CT --zone-orig 1`, `-A PREROUTING -p udp -j ${UDP}`, "COMMIT"],
-  ...["*nat", `:${SERVICES} - [0:0]`, `:${SELF} - [0:0]`, `:${TRIAL} - [0:0]`],
-  ...inTurns(["192.0.2.1", "192.0.2.2"], 0).map((rule) => `-A ${TRIAL} ${rule}`),
-  ...[`-A PREROUTING -j ${SERVICES}`, LAST_CALL, "COMMIT"],
+
+const HOOKS: readonly Hook[] = [
+  // The rules need forwarding enabled, but no packet may be routed from one network to another.
+  { table: "filter", chain: "FORWARD", rule: "-m physdev ! --physdev-is-bridged -j DROP" },
+  { table: "raw", chain: "PREROUTING", rule: `-p udp -j ${UDP}` },
+  { table: "nat", chain: "PREROUTING", rule: `-j ${SERVICES}` },
+  { table: "nat", chain: "POSTROUTING", rule: `-m conntrack --ctstate DNAT -j ${SELF}` },
 ];
+
+export function isServiceChain(chain: string): boolean {
+  return chain.startsWith("KVORUM-");
+}
+
+/** Returns a rule set that keeps the chains in `actual` and adds any missing base chains. */
+export function adoptRules(actual: Tables): RuleSet {
+  const owned = (table: string): Chains => new Map([...(actual[table] ?? [])].filter(([chain]) => isServiceChain(chain)));
+  return withBaseChains(owned("nat"), owned("raw"));
+}
+
+function withBaseChains(nat: Chains, raw: Chains): RuleSet {
+  const chains = {
+    raw: new Map([[UDP, []], ...raw, [TRIAL, ["-p udp -j CT --zone-orig 1"]]]),
+    nat: new Map([[SERVICES, []], [SELF, []], ...nat, [TRIAL, inTurns(["192.0.2.1", "192.0.2.2"], 0)]]),
+  };
+  return { chains, hooks: HOOKS };
+}
 
 /** The address of a service on a network, and the tasks that it leads to. All are of IPv4, without prefix lengths. */
 export interface VirtualAddress {
@@ -66,16 +77,16 @@ export interface RulesContext {
   /** By id. Addresses on others have no rules here. */
   readonly networks: ReadonlyMap<string, NetworkHere>;
   readonly nodeId: string;
-  readonly before: ServiceRules;
+  readonly before: Tables;
 }
 
 /** What brings connections to tasks, in turns. */
-export function rulesOf(addresses: Iterable<VirtualAddress>, { networks, nodeId, before }: RulesContext): ServiceRules {
+export function rulesOf(addresses: Iterable<VirtualAddress>, { networks, nodeId, before }: RulesContext): RuleSet {
   const nat = new Map<string, readonly string[]>();
   const zones: string[] = [];
   const self = new Set<string>();
   const calls = [...networks.values()].flatMap(resolverRules);
-  const known = new Map((before.raw.get(UDP) ?? []).map((rule) => [rule.split(" ")[1], Number(targetOf(rule))]));
+  const known = new Map((before["raw"]?.get(UDP) ?? []).map((rule) => [rule.split(" ")[1], Number(targetOf(rule))]));
   for (const { networkId, address, tasks, rules } of addresses) {
     const network = networks.get(networkId);
     if (network === undefined) continue;
@@ -83,11 +94,11 @@ export function rulesOf(addresses: Iterable<VirtualAddress>, { networks, nodeId,
     calls.push(`-d ${address}/32 -j ${chainOf(address)}`);
     nat.set(chainOf(address), rules);
     for (const task of tasks) if (task.nodeId === nodeId) self.add(`-s ${task.address}/32 -d ${task.address}/32 -j SNAT --to-source ${gateway}`);
-    const zone = zoneOf(known.get(`${address}/32`) ?? 0, before.nat.get(chainOf(address)) ?? [], rules);
+    const zone = zoneOf(known.get(`${address}/32`) ?? 0, before["nat"]?.get(chainOf(address)) ?? [], rules);
     if (zone > 0) zones.push(`-d ${address}/32 -p udp -j CT --zone-orig ${zone}`);
   }
   nat.set(SERVICES, calls).set(SELF, [...self]);
-  return { nat, raw: new Map([[UDP, zones]]) };
+  return withBaseChains(nat, new Map([[UDP, zones]]));
 }
 
 /**
@@ -98,30 +109,13 @@ function resolverRules({ gateways }: NetworkHere): readonly string[] {
   return gateways.flatMap((own) =>
     gateways
       .filter((other) => other !== own)
-      .map((other) => `-s ${own} -d ${withoutPrefix(other)}/32 -p udp -m udp --dport 53 -j DNAT --to-destination ${withoutPrefix(own)}`),
+      .map((other) => `-s ${canonicalCidr(own)} -d ${withoutPrefix(other)}/32 -p udp -m udp --dport 53 -j DNAT --to-destination ${withoutPrefix(own)}`),
   );
 }
 
-/** Input of `iptables-restore --noflush`, which takes each table from one state to the next in one step. */
-export function changesOf(before: ServiceRules, after: ServiceRules): readonly string[] {
-  return [...changesIn("raw", before.raw, after.raw), ...changesIn("nat", before.nat, after.nat)];
-}
-
-/** Reads our chains in what `iptables-save` writes of a table. */
-export function chainsIn(saved: string): Chains {
-  const chains = new Map<string, string[]>();
-  for (const line of saved.split("\n")) {
-    const [, declared] = /^:(KVORUM-\S+)/.exec(line) ?? [];
-    if (declared !== undefined) chains.set(declared, []);
-    const [, chain = "", rule = ""] = /^-A (KVORUM-\S+) (.+)$/.exec(line.trimEnd()) ?? [];
-    chains.get(chain)?.push(rule);
-  }
-  return chains;
-}
-
-/** The tasks that the address of a service leads to, by what `iptables-save` writes. */
-export function tasksBehind(address: string, saved: string): readonly string[] {
-  return (chainsIn(saved).get(chainOf(address)) ?? []).map(targetOf);
+/** Returns the addresses of the tasks that a service's address leads to. */
+export function tasksBehind(address: string, tables: Tables): readonly string[] {
+  return (tables["nat"]?.get(chainOf(address)) ?? []).map(targetOf);
 }
 
 /** The task that a rule leads to. */
@@ -154,20 +148,6 @@ function zoneOf(zone: number, before: readonly string[], after: readonly string[
 
 /** Zones have 16 bits. */
 const MAX_ZONE = 65_535;
-
-function changesIn(table: string, before: Chains, after: Chains): readonly string[] {
-  const changed = [...after].filter(([chain, rules]) => before.get(chain) !== rules && before.get(chain)?.join("\n") !== rules.join("\n"));
-  const gone = [...before.keys()].filter((chain) => !after.has(chain));
-  if (changed.length + gone.length === 0) return [];
-  return [
-    `*${table}`,
-    // Naming a chain empties it.
-    ...[...changed.map(([chain]) => chain), ...gone].map((chain) => `:${chain} - [0:0]`),
-    ...changed.flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
-    ...gone.map((chain) => `-X ${chain}`),
-    "COMMIT",
-  ];
-}
 
 function withoutPrefix(address: string): string {
   return address.split("/")[0] ?? "";

@@ -2,7 +2,7 @@ import { deepEqual } from "../base/deep-equal.ts";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import { SerialQueue } from "../base/serial-queue.ts";
 import { type Clock, formatAddress, pause } from "../platform/index.ts";
-import type { Kernel } from "./kernel.ts";
+import type { Kernel, Link } from "./kernel.ts";
 import { MAX_WAITING_CHANGES, TUNNEL_KEEPALIVE_S, TUNNEL_LOOK_MS, TUNNEL_START_MS } from "./limits.ts";
 import { TUNNEL, TUNNEL_NAMESPACE } from "./names.ts";
 
@@ -21,6 +21,11 @@ export interface TunnelPeer {
   readonly key: string;
 }
 
+/** Reports whether the text is a WireGuard key: 32 bytes in base64. */
+export function isTunnelKey(text: string): boolean {
+  return /^[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/.test(text);
+}
+
 /**
  * What encrypts the packets of some networks: WireGuard, of the kernel or in a process of its own. It is in a network namespace from which no other way leads out,
  * and so are the sending ends of those networks: without the tunnel their packets go nowhere.
@@ -34,7 +39,8 @@ export class Tunnel {
   #privateKey = "";
   #publicKey = "";
   #place: TunnelPlace | undefined;
-  #peers: readonly TunnelPeer[] = [];
+  /** `undefined` until the cluster has named them. The peers of a previous run stay until then. */
+  #peers: readonly TunnelPeer[] | undefined;
   /** Whether it is known that an earlier life has left none. */
   #looked = false;
   readonly #turns = new SerialQueue(MAX_WAITING_CHANGES);
@@ -69,11 +75,16 @@ export class Tunnel {
     return this.#turns.run(() => this.#open(place));
   }
 
-  /** Makes an open tunnel again if it has gone, with the same key and peers, so that no server is needed. Resolves with whether it had gone. */
-  repair(): Promise<boolean> {
+  /**
+   * Repairs an open tunnel with the same key and peers, so that no server is needed. Resolves with
+   * whether anything had to change.
+   */
+  reconcile(): Promise<boolean> {
     return this.#turns.run(async () => {
-      if (this.#place === undefined || (await this.#isThere())) return false;
-      await this.#open(this.#place);
+      if (this.#place === undefined) return false;
+      const repaired = await this.#ensureDevice(this.#place);
+      if (this.#peers === undefined || (await this.#isConfigured(this.#place, this.#peers))) return repaired;
+      await this.#configure(this.#place, this.#peers);
       return true;
     });
   }
@@ -91,35 +102,49 @@ export class Tunnel {
   close(): Promise<void> {
     return this.#turns.run(async () => {
       if (!this.#looked || this.#place !== undefined) {
-        if (await this.#isThere()) await this.#kernel.run("ip", "-n", TUNNEL_NAMESPACE, "link", "del", TUNNEL);
+        if ((await this.#device()) !== undefined) await this.#kernel.run("ip", "-n", TUNNEL_NAMESPACE, "link", "del", TUNNEL);
       }
       this.#looked = true;
       this.#place = undefined;
       this.#publicKey = "";
-      this.#peers = [];
+      this.#peers = undefined;
     });
   }
 
   async #open(place: TunnelPlace): Promise<void> {
-    const isThere = await this.#isThere();
-    if (this.#place !== undefined && isThere) return;
-    // One of the kernel stays; a process may have ended.
-    const { address, mtu } = place;
+    if (this.#place !== undefined) return;
     await this.check();
-    if (!isThere) {
-      await this.#kernel.makeNamespace(TUNNEL_NAMESPACE);
-      await this.#makeDevice();
-      await this.#kernel.run("ip", "link", "set", TUNNEL, "netns", TUNNEL_NAMESPACE);
-      const own = `${address}/${address.includes(":") ? 128 : 32}`;
-      const family = address.includes(":") ? "-6" : "-4";
-      await this.#kernel.run("ip", "-n", TUNNEL_NAMESPACE, "addr", "add", own, "dev", TUNNEL);
-      await this.#kernel.run("ip", "-n", TUNNEL_NAMESPACE, "link", "set", TUNNEL, "mtu", String(mtu), "up");
-      await this.#kernel.run("ip", "-n", TUNNEL_NAMESPACE, family, "route", "replace", "default", "dev", TUNNEL);
-    }
-    if (this.#place !== undefined) return this.#configure(this.#place, this.#peers);
+    await this.#ensureDevice(place);
     const known = (await this.#kernel.run("ip", "netns", "exec", TUNNEL_NAMESPACE, "wg", "show", TUNNEL, "private-key")).trim();
     await this.#useKey(known === "(none)" || known === "" ? await this.#newKey() : known);
     this.#place = place;
+  }
+
+  /** Creates the device, its address and its route where missing. Returns whether any was. */
+  async #ensureDevice({ address, mtu }: TunnelPlace): Promise<boolean> {
+    const ip = (...args: readonly string[]): Promise<string> => this.#kernel.run("ip", "-n", TUNNEL_NAMESPACE, ...args);
+    const [family, bits] = address.includes(":") ? ["-6", 128] : ["-4", 32];
+    const device = await this.#device();
+    if (device === undefined) {
+      await this.#kernel.makeNamespace(TUNNEL_NAMESPACE);
+      await this.#makeDevice();
+      await this.#kernel.run("ip", "link", "set", TUNNEL, "netns", TUNNEL_NAMESPACE);
+    } else if (device.up && device.addresses.includes(`${address}/${bits}`) && (await ip(family, "route", "show", "default")) !== "") {
+      return false;
+    }
+    await ip("addr", "replace", `${address}/${bits}`, "dev", TUNNEL);
+    await ip("link", "set", TUNNEL, "mtu", String(mtu), "up");
+    await ip(family, "route", "replace", "default", "dev", TUNNEL);
+    return true;
+  }
+
+  async #isConfigured({ port }: TunnelPlace, peers: readonly TunnelPeer[]): Promise<boolean> {
+    // The first line describes the interface, and each further line starts with a peer's key.
+    const dump = await this.#kernel.run("ip", "netns", "exec", TUNNEL_NAMESPACE, "wg", "show", TUNNEL, "dump");
+    const [own = "", ...others] = dump.trim().split("\n");
+    const [, publicKey, listenPort] = own.split("\t");
+    const keys = new Set(others.map((line) => line.split("\t")[0]));
+    return publicKey === this.#publicKey && listenPort === String(port) && keys.size === peers.length && peers.every(({ key }) => keys.has(key));
   }
 
   async #configure({ port }: TunnelPlace, peers: readonly TunnelPeer[]): Promise<void> {
@@ -154,8 +179,8 @@ export class Tunnel {
     }
   }
 
-  async #isThere(): Promise<boolean> {
-    return (await this.#kernel.devices(TUNNEL_NAMESPACE))?.some(({ name }) => name === TUNNEL) ?? false;
+  async #device(): Promise<Link | undefined> {
+    return (await this.#kernel.links(TUNNEL_NAMESPACE)).find(({ name }) => name === TUNNEL);
   }
 
   async #newKey(): Promise<string> {

@@ -1,132 +1,96 @@
-import { inBackground } from "../base/background.ts";
-import { KvorumError, messageOf } from "../base/errors.ts";
-import { SerialQueue } from "../base/serial-queue.ts";
+import { type Pass, planRules, Reconciler, type Tables } from "../hostnet/index.ts";
 import type { TrafficChanges } from "../model/index.ts";
 import type { Clock, Logger } from "../platform/index.ts";
 import type { Devices } from "./devices.ts";
 import type { Kernel } from "./kernel.ts";
-import { MAX_WAITING_CHANGES, RULES_AGAIN_MS } from "./limits.ts";
-import {
-  CALLS,
-  chainsIn,
-  changesOf,
-  LAST_CALL,
-  type NetworkHere,
-  rulesOf,
-  type ServiceRules,
-  type VirtualAddress,
-  virtualAddressesOf,
-} from "./service-rules.ts";
+import { adoptRules, isServiceChain, type NetworkHere, rulesOf, type VirtualAddress, virtualAddressesOf } from "./service-rules.ts";
 
 export interface VirtualAddressesOptions {
   readonly kernel: Kernel;
   readonly devices: Devices;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Starts the turns of this node somewhere. */
+  /** Offset at which this node starts its round robin. */
   readonly turn: number;
-  /** The networks that have containers here. */
+  /** Returns the networks that have containers on this node. */
   networks(): readonly NetworkHere[];
 }
 
 /**
- * Brings connections to the virtual address of a service to its tasks, by rules of the kernel where packets enter a bridge. They stay when the agent stops, and the next
- * one takes them over.
+ * Balances connections to the virtual address of a service over its tasks, with iptables rules in
+ * the overlay namespace. The rules outlive the agent, and its next run adopts them.
  */
-export class VirtualAddresses implements Disposable {
-  readonly #with: VirtualAddressesOptions;
-  /** By the id of its service. */
+export class VirtualAddresses implements AsyncDisposable {
+  readonly #options: VirtualAddressesOptions;
+  /** By service ID. */
   readonly #addresses = new Map<string, readonly VirtualAddress[]>();
-  readonly #turns = new SerialQueue(MAX_WAITING_CHANGES);
+  readonly #reconciler: Reconciler;
   #nodeId = "";
-  /** What the kernel has; `undefined`: it has to be asked. */
-  #rules: ServiceRules | undefined;
-  /** Why they lead nowhere; `undefined`: they work. */
-  #fault: string | undefined;
-  /** What an earlier life has left holds until the cluster says where tasks are. */
-  #heard = false;
-  #again: Disposable | undefined;
-  #closed = false;
+  /** The chains as last written; `undefined` before the first write and after a failed one. */
+  #written: Tables | undefined;
+  /** Until the first update, the rules of the previous run stay as they are. */
+  #updated = false;
 
   constructor(options: VirtualAddressesOptions) {
-    this.#with = options;
+    this.#options = options;
+    const { clock, logger } = options;
+    this.#reconciler = new Reconciler({ clock, logger, subject: "the rules for virtual addresses", reconcile: (pass) => this.#reconcile(pass) });
   }
 
-  /** Whether connections to them arrive. */
+  /** Whether connections to virtual addresses reach their tasks. */
   get work(): boolean {
-    return this.#heard && this.#fault === undefined;
+    return this.#updated && this.path === "kernel";
   }
 
-  /** Who balances connections to them: nobody where the kernel cannot. */
+  /** `none` if the kernel rejects the rules. Service names then resolve to task addresses. */
   get path(): "kernel" | "none" {
-    return this.#fault === undefined ? "kernel" : "none";
+    return this.#reconciler.failure === undefined ? "kernel" : "none";
   }
 
-  /** Finds out whether this machine can do it. */
-  async open(): Promise<void> {
-    await this.#try(async () => {
-      this.#rules = await this.#takeOver();
-    });
-    if (this.#fault === undefined) this.#with.logger.info("The kernel brings connections from the addresses of services to their tasks");
-  }
-
-  /** Resolves when no connection goes to a task that is gone. */
+  /** Resolves when no new connection goes to a task that is gone. */
   update({ whole, services, removed }: Omit<TrafficChanges, "seen">, nodeId: string): Promise<void> {
     this.#nodeId = nodeId;
-    this.#heard = true;
+    this.#updated = true;
     if (whole) this.#addresses.clear();
     for (const id of removed) this.#addresses.delete(id);
-    for (const service of services) this.#addresses.set(service.id, virtualAddressesOf(service, this.#with.turn));
+    for (const service of services) this.#addresses.set(service.id, virtualAddressesOf(service, this.#options.turn));
     return this.renew();
   }
 
-  /** Networks have come to this node, or gone. */
-  async renew(): Promise<void> {
-    if (this.#heard) await this.#try(() => this.#write());
+  /** Writes the rules for the networks that are on this node now. The first call tests the kernel. */
+  renew(): Promise<void> {
+    return this.#reconciler.request();
   }
 
-  /** The rules stay; they are not written again. */
-  [Symbol.dispose](): void {
-    this.#closed = true;
-    this.#again?.[Symbol.dispose]();
+  /** Stops reconciling. The rules stay. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#reconciler[Symbol.asyncDispose]();
   }
 
-  async #try(change: () => Promise<void>): Promise<void> {
-    const { logger, clock } = this.#with;
-    try {
-      await this.#turns.run(change);
-      this.#fault = undefined;
-    } catch (error) {
-      if (!(error instanceof KvorumError)) throw error;
-      if (this.#fault !== error.message)
-        logger.warn("Names of services give the addresses of their tasks: the kernel cannot balance", { reason: error.message });
-      this.#fault = error.message;
-      this.#again?.[Symbol.dispose]();
-      if (this.#closed) return;
-      this.#again = clock.after(RULES_AGAIN_MS, () => inBackground(this.renew(), (fault) => logger.error("Cannot write rules", { error: messageOf(fault) })));
+  async #reconcile({ verify }: Pass): Promise<boolean> {
+    const { kernel, devices } = this.#options;
+    const networks = new Map(this.#options.networks().map((network) => [network.id, network]));
+    const addresses = this.#updated ? [...this.#addresses.values()].flat() : undefined;
+    const build = (before: Tables) => (addresses === undefined ? adoptRules(before) : rulesOf(addresses, { networks, nodeId: this.#nodeId, before }));
+
+    const written = this.#written;
+    const isCurrent = written !== undefined && planRules(written, { ...build(written), hooks: [] }, isServiceChain).length === 0;
+    let repaired = false;
+    // Without containers the rules have no effect, so an idle node does not verify them.
+    if (!isCurrent || (verify && networks.size > 0)) {
+      this.#written = undefined;
+      const actual = await kernel.firewall.read();
+      const desired = build(written ?? actual);
+      repaired = (await kernel.firewall.apply(desired, actual)) && isCurrent;
+      // Forwarding is safe only after the rule that keeps the networks apart is in place.
+      if (verify) await kernel.enableBalancing();
+      this.#written = desired.chains;
     }
-  }
-
-  async #write(): Promise<void> {
-    const { kernel, devices } = this.#with;
-    const before = this.#rules ?? (await this.#takeOver());
-    const networks = new Map(this.#with.networks().map((network) => [network.id, network]));
-    const addresses = [...this.#addresses.values()].flat();
-    const rules = rulesOf(addresses, { networks, nodeId: this.#nodeId, before });
-    this.#rules = undefined; // unknown while they are written
-    await kernel.changeRules(changesOf(before, rules));
-    this.#rules = rules;
+    if (addresses === undefined) return repaired;
     for (const { id, vxlanId } of networks.values()) {
       const own = addresses.filter(({ networkId }) => networkId === id).map(({ address }) => address);
-      await devices.serves(vxlanId, new Set(own));
+      await devices.setServices(vxlanId, new Set(own));
     }
-  }
-
-  async #takeOver(): Promise<ServiceRules> {
-    const { kernel } = this.#with;
-    await kernel.passBridgedPackets();
-    if (!(await kernel.rules("nat")).includes(LAST_CALL)) await kernel.replaceRules(CALLS);
-    await kernel.forwardPackets();
-    return { nat: chainsIn(await kernel.rules("nat")), raw: chainsIn(await kernel.rules("raw")) };
+    return repaired;
   }
 }

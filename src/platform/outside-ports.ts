@@ -57,6 +57,8 @@ export interface ProcessRequest {
   readonly timeoutMs: number | undefined;
   /** How much of its output, both streams together, is kept. */
   readonly keepBytes: number;
+  /** Returns standard error in `stderr` instead of mixing it into `output` and `onOutput`. */
+  readonly separateStderr?: boolean;
   /** Ends it and what it started early: asked to at first (SIGTERM), killed a little later. */
   readonly signal?: AbortSignal;
   /** Gets its output, both streams together, as it comes, to its very end. A promise holds the program up when it writes more. Must not throw. */
@@ -67,6 +69,8 @@ export interface ProcessResult {
   /** `undefined`: a signal ended it. */
   readonly exitCode: number | undefined;
   readonly output: KeptOutput;
+  /** Present if the request set `separateStderr`. */
+  readonly stderr?: KeptOutput;
   readonly timedOut: boolean;
 }
 

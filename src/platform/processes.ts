@@ -25,13 +25,14 @@ export class RealProcesses implements Processes {
   }
 
   async run(request: ProcessRequest): Promise<ProcessResult> {
-    const { stdin, timeoutMs, keepBytes, signal, onOutput, place } = request;
+    const { stdin, timeoutMs, keepBytes, signal, onOutput, place, separateStderr } = request;
     const { argv, env } = await launchOf(request);
     const [program = "", ...args] = argv;
     const where = place === undefined ? { env: { ...process.env, ...env } } : { env, cwd: place.workingFolder };
     return new Promise((resolve, reject) => {
       const child = spawn(program, args, { detached: true, stdio: ["pipe", "pipe", "pipe"], ...where });
       const output = new TailBuffer(keepBytes);
+      const stderr = separateStderr === true ? new TailBuffer(keepBytes) : undefined;
       const take = (chunk: Buffer): void => {
         output.add(chunk);
         const busy = onOutput?.(chunk);
@@ -55,7 +56,7 @@ export class RealProcesses implements Processes {
       const timer = timeoutMs === undefined ? undefined : setTimeout(late, timeoutMs);
       const watched = endedBy(signal, () => child.pid, kill);
       child.stdout.on("data", take);
-      child.stderr.on("data", take);
+      child.stderr.on("data", stderr === undefined ? take : (chunk: Buffer) => stderr.add(chunk));
       child.stdin.on("error", () => undefined); // a program that does not read its input is within its rights
       child.stdin.end(stdin);
       child.on("error", (error) => {
@@ -68,7 +69,7 @@ export class RealProcesses implements Processes {
       child.on("close", (code) => {
         clearTimeout(timer);
         watched[Symbol.dispose]();
-        resolve({ exitCode: code ?? undefined, output: output.take(), timedOut });
+        resolve({ exitCode: code ?? undefined, output: output.take(), timedOut, ...(stderr && { stderr: stderr.take() }) });
       });
     });
   }

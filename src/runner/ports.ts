@@ -41,6 +41,8 @@ export interface SharedNetworks {
   readonly nameServers: readonly string[] | undefined;
   /** What the engine is told to make such a network. Rejects with a `KvorumError` for one that this node cannot carry. */
   settingsOf(network: NetworkRow): Promise<{ readonly Driver: string; readonly Options: Readonly<Record<string, string>>; readonly IPAM: JsonObject }>;
+  /** Passes on entries of the engine's `GET /networks`, from which lost state is recovered. */
+  adopt(listed: readonly JsonObject[]): Promise<void>;
   /** A container with this address, without a prefix length, is about to be made for a task. */
   expect(networkId: string, address: string): void;
   /** The addresses, without prefix lengths, that containers of this node have on a network when the agent begins: others are free. */

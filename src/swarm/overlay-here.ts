@@ -1,7 +1,8 @@
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { KvorumError } from "../base/errors.ts";
-import type { Scope } from "../base/scope.ts";
+import { passBugs } from "../base/assert.ts";
+import { messageOf } from "../base/errors.ts";
+import { Scope } from "../base/scope.ts";
 import { Overlay } from "../overlay/index.ts";
 import type { RealPlatform } from "../platform/index.ts";
 import type { AgentEnvironment } from "./task-runner.ts";
@@ -19,13 +20,15 @@ export async function overlayHere(scope: Scope, { platform, environment, dataDir
   // An engine elsewhere has its containers elsewhere.
   if (engine === undefined || !engine.startsWith("unix:")) return undefined;
   const logger = platform.log.logger.named("overlay");
+  const overlayScope = scope.use(new Scope());
   try {
-    if (environment.userId !== 0) throw new KvorumError("unavailable", "the agent does not run as root");
     const folder = dataDir === "" ? join(tmpdir(), "kvorum-overlay") : dataDir;
-    return await Overlay.open(scope, { platform, logger, folder, processId: environment.processId });
+    return await Overlay.open(overlayScope, { platform, logger, folder, processId: environment.processId });
   } catch (error) {
-    if (!(error instanceof KvorumError)) throw error;
-    logger.warn("Containers on overlay networks reach only those of their own node", { reason: error.message });
+    // No failure of overlay networks may keep the store or the node's other tasks from starting.
+    passBugs(error);
+    await overlayScope[Symbol.asyncDispose]();
+    logger.warn("Overlay networks are unavailable on this node; they need root and iproute2", { reason: messageOf(error) });
     return undefined;
   }
 }

@@ -88,7 +88,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
           await registrations.keepOnly(runningIn(answer.value.tasks));
           compared = true;
         }
-        traffic.names.clients = answer.value.tasks;
+        traffic.setLocalTasks(answer.value.tasks);
         return ending ? never(signal) : answer;
       },
       // The agent's name is that of its machine unless it was given another one: then several share a machine.
@@ -106,6 +106,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     sharedNetworks: overlay && {
       nameServers,
       settingsOf: (network) => overlay.settingsOf(network),
+      adopt: (listed) => overlay.adopt(listed),
       expect: (networkId, address) => overlay.expect(networkId, address),
       keepAddresses: (networkId, addresses) => overlay.keepAddresses(networkId, addresses),
       nameAttached: async (networkId, address, names) => backend.call("Swarm.NameAttached", { nodeId, networkId, address, names, options: WRITE }),

@@ -1,7 +1,6 @@
+import { ignoreFailure, runTool } from "../hostnet/index.ts";
 import type { HostPort, Processes } from "../platform/index.ts";
 import { type Family, type KernelRoute, MARKS } from "./kernel-rules.ts";
-import { maxFlowListBytes } from "./limits.ts";
-import { ignoreFailure, runTool } from "./run-tool.ts";
 
 /** From a published port to one task. */
 export interface Destination extends Pick<KernelRoute, "protocol" | "port"> {
@@ -34,7 +33,7 @@ export class Conntrack {
   async flows({ version }: Family): Promise<readonly Flow[]> {
     // Most entries of a busy node are closed connections. The last line keeps grep from failing on an empty list.
     const script = `{ conntrack -L -f ipv${version} --mark ${MARKS.any} 2> /dev/null && echo end; } | grep -Ev ' (TIME_WAIT|LAST_ACK|CLOSE) '`;
-    return parseFlows(await runTool(this.#processes, ["sh", "-c", script], { keepBytes: maxFlowListBytes }));
+    return parseFlows(await runTool(this.#processes, ["sh", "-c", script]));
   }
 
   /** Deletes the entries that the task has not accepted, so that the rules choose a task again for each client's next packet. */

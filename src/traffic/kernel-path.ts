@@ -1,12 +1,10 @@
-import { inBackground } from "../base/background.ts";
-import { KvorumError, messageOf } from "../base/errors.ts";
+import { KvorumError } from "../base/errors.ts";
+import { ignoreFailure, type Pass } from "../hostnet/index.ts";
 import type { Clock, Logger, Network, Processes } from "../platform/index.ts";
 import { Conntrack } from "./conntrack.ts";
 import { KernelDrain } from "./kernel-drain.ts";
-import { FAMILIES, type Family, type KernelRoute } from "./kernel-rules.ts";
+import { FAMILIES, type Family, type KernelRoute, portChains } from "./kernel-rules.ts";
 import { KernelTables } from "./kernel-tables.ts";
-import { RETRY_MAX_MS } from "./limits.ts";
-import { ignoreFailure } from "./run-tool.ts";
 
 export interface KernelPathOptions {
   readonly clock: Clock;
@@ -21,17 +19,14 @@ export interface KernelPathOptions {
  * Has the kernel bring connections of other machines to tasks, by iptables: faster than the agent, which sees nothing of them. So none is
  * counted. The agent's own ports stay open below: for clients on this node, and while there is no task.
  */
-export class KernelPath implements AsyncDisposable {
-  readonly #with: KernelPathOptions;
+export class KernelPath implements Disposable {
   readonly #families: readonly { readonly tables: KernelTables; readonly drain: KernelDrain }[];
   readonly #conntrack: Conntrack | undefined;
-  #again: Disposable | undefined;
-  #next: readonly KernelRoute[] | undefined;
-  #writing: Promise<void> | undefined;
-  #closed = false;
+  /** The routes as last written; `undefined` before the first write and after a failed one. */
+  #written: readonly KernelRoute[] | undefined;
+  #hasRules = true;
 
   private constructor(options: KernelPathOptions, all: readonly KernelTables[], conntrack: Conntrack | undefined) {
-    this.#with = options;
     this.#families = all.map((tables) => ({ tables, drain: new KernelDrain(tables.family, { ...options, conntrack }) }));
     this.#conntrack = conntrack;
   }
@@ -61,12 +56,12 @@ export class KernelPath implements AsyncDisposable {
     return new KernelPath(options, tables, conntrack);
   }
 
-  /** Takes away what an agent left that was killed. */
+  /** Removes all rules for published ports, including those of a previous run. */
   static async clear(options: KernelPathOptions): Promise<void> {
-    const conntrack = await Conntrack.open(options.processes);
     for (const family of FAMILIES) {
-      await new KernelTables(family, options).remove().catch(ignoreFailure); // the kernel may lack this version of IP
-      await conntrack?.releaseUdp(family);
+      // The kernel may lack this IP version, or the agent the privileges.
+      const removed = await new KernelTables(family, options).remove().catch(ignoreFailure);
+      if (removed === true) await (await Conntrack.open(options.processes))?.releaseUdp(family);
     }
   }
 
@@ -80,42 +75,39 @@ export class KernelPath implements AsyncDisposable {
     return this.#families.flatMap(({ drain }) => drain.busy);
   }
 
-  /** Resolves when these rules, or later ones, hold. */
-  async update(routes: readonly KernelRoute[]): Promise<void> {
+  /**
+   * Makes the kernel's rules match the routes. Resolves with whether the rules in use had to change,
+   * and rejects with `unavailable`. Calls must not overlap.
+   */
+  async update(all: readonly KernelRoute[], { verify }: Pass): Promise<boolean> {
     // Without conntrack a UDP client would stay with a task that is gone.
-    this.#next = this.#conntrack === undefined ? routes.filter(({ protocol }) => protocol === "tcp") : routes;
-    this.#writing ??= this.#writeAll();
-    await this.#writing;
-  }
-
-  /** Takes all rules away. */
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.#closed = true;
-    await this.#writing;
-    this.#again?.[Symbol.dispose]();
+    const routes = this.#conntrack === undefined ? all.filter(({ protocol }) => protocol === "tcp") : all;
+    // The base chains stay while connections drain, because these still pass through them.
+    if (routes.length === 0 && this.#written?.length === 0 && this.busy.length === 0) {
+      if (this.#hasRules) for (const { tables } of this.#families) await tables.remove();
+      this.#hasRules = false;
+      return false;
+    }
+    if (!verify && sameRoutes(this.#written, routes)) return false;
+    this.#written = undefined;
+    this.#hasRules = true;
+    let anyChanged = false;
     for (const { tables, drain } of this.#families) {
-      drain[Symbol.dispose]();
-      await tables.remove();
-      await this.#conntrack?.releaseUdp(tables.family);
+      const { written, changed } = await tables.write(portChains(routes, tables.family.version));
+      drain.update(written);
+      anyChanged ||= changed;
     }
+    this.#written = routes;
+    return anyChanged;
   }
 
-  async #writeAll(): Promise<void> {
-    const { clock, logger } = this.#with;
-    while (this.#next !== undefined && !this.#closed) {
-      const routes = this.#next;
-      this.#next = undefined;
-      this.#again?.[Symbol.dispose]();
-      try {
-        for (const { tables, drain } of this.#families) drain.update(await tables.write(routes));
-      } catch (error) {
-        if (!(error instanceof KvorumError)) throw error;
-        logger.error("Cannot tell the kernel where tasks are; trying again", { error: error.message });
-        this.#again = clock.after(RETRY_MAX_MS, () =>
-          inBackground(this.update(routes), (fault) => logger.error("Cannot write rules", { error: messageOf(fault) })),
-        );
-      }
-    }
-    this.#writing = undefined;
+  /** Stops watching connections. The rules stay. */
+  [Symbol.dispose](): void {
+    for (const { drain } of this.#families) drain[Symbol.dispose]();
   }
+}
+
+/** Compares backend lists by identity, since a list is replaced whenever its service changes. */
+function sameRoutes(before: readonly KernelRoute[] | undefined, after: readonly KernelRoute[]): boolean {
+  return before?.length === after.length && after.every(({ backends }, index) => backends === before[index]?.backends);
 }

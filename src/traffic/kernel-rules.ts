@@ -1,3 +1,4 @@
+import type { Hook, RuleSet } from "../hostnet/index.ts";
 import { formatAddress, type HostPort, parseAddress } from "../platform/index.ts";
 import type { Backend } from "./balancer.ts";
 
@@ -38,13 +39,22 @@ export const CHAINS = {
 const PORT_CHAIN = "KVORUM-PORT-";
 /** Connection marks. A `masqueraded` connection may lead to another node, and its answers have to come back through this one. */
 export const MARKS = { masqueraded: "0x4b560000/0xffff0000", local: "0x4b570000/0xffff0000", any: "0x4b560000/0xfffe0000" } as const;
-const UNREACHABLE = { 4: "-p icmp --icmp-type host-unreachable", 6: "-p icmpv6 --icmpv6-type address-unreachable" } as const;
+const UNREACHABLE = { 4: "-p icmp -m icmp --icmp-type 3/1", 6: "-p ipv6-icmp -m icmp6 --icmpv6-type 1/3" } as const;
+
+const HOOKS: readonly Hook[] = [
+  { table: "nat", chain: "PREROUTING", rule: `-m addrtype --dst-type LOCAL -j ${CHAINS.destination}` },
+  { table: "nat", chain: "POSTROUTING", rule: `-j ${CHAINS.source}` },
+  // Operators filter published ports in DOCKER-USER, so it must see each packet before we accept it.
+  { table: "filter", chain: "FORWARD", rule: `-j ${CHAINS.forward}`, after: "-j DOCKER-USER" },
+  { table: "mangle", chain: "POSTROUTING", rule: `-m conntrack ! --ctstatus ASSURED -m connmark --mark ${MARKS.any} -j ${CHAINS.retry}` },
+];
+
+export function isPublishChain(chain: string): boolean {
+  return chain.startsWith(PORT_CHAIN) || Object.values<string>(CHAINS).includes(chain);
+}
 
 /** Routes by the name of their chain. */
 export type PortChains = ReadonlyMap<string, KernelRoute>;
-
-/** Chains of ports, and what each was last written for. */
-export type WrittenPorts = ReadonlyMap<string, KernelRoute | undefined>;
 
 /** Those with a task of that version of IP. The agent's own port takes the connections of the others, and waits for a task. */
 export function portChains(routes: readonly KernelRoute[], version: Family["version"]): PortChains {
@@ -56,65 +66,51 @@ export function chainOf({ protocol, port }: Pick<KernelRoute, "protocol" | "port
   return `${PORT_CHAIN}${protocol}-${port}`;
 }
 
-/** The containers behind the ports of the Docker engine, by keys such as `49153/tcp`, from the output of `iptables -t nat -S DOCKER`. */
-export function engineForwardsIn(listed: string): ReadonlyMap<string, HostPort> {
-  // A rule with `-d` holds for one address of the node. Tasks have none of those.
-  const rules = listed.matchAll(/^-A DOCKER (?!-d ).*?-p (tcp|udp) .*--dport (\d+) -j DNAT --to-destination (\S+:\d+)$/gm);
-  return new Map([...rules].map(([, protocol, port, to = ""]) => [`${port}/${protocol}`, parseAddress(to)]));
-}
-
-/** The same as `iptables -S` tells of them, whoever has written them. */
-export function portChainsIn(listed: string): WrittenPorts {
-  return new Map([...listed.matchAll(new RegExp(`^-N (${PORT_CHAIN}\\S+)$`, "gm"))].map(([, name = ""]) => [name, undefined]));
+/**
+ * Replaces the engine's port of each local container with the container's own address, using the
+ * rules of the engine's `DOCKER` chain. The kernel rewrites a destination only once, so the engine's
+ * rule would not apply after ours.
+ */
+export function resolveContainers(chains: PortChains, engineRules: readonly string[]): PortChains {
+  const containers = new Map<string, HostPort>();
+  for (const rule of engineRules) {
+    // A rule with `-d` applies to one address of the node. Tasks have no such rules.
+    const [, protocol, port, to] = /^(?!-d ).*?-p (tcp|udp) .*--dport (\d+) -j DNAT --to-destination (\S+:\d+)$/.exec(rule) ?? [];
+    if (to !== undefined) containers.set(`${port}/${protocol}`, parseAddress(to));
+  }
+  const resolve = (route: KernelRoute): KernelRoute => ({
+    ...route,
+    backends: route.backends.map((backend) => (backend.isHere ? { ...backend, ...containers.get(`${backend.port}/${route.protocol}`) } : backend)),
+  });
+  return new Map([...chains].map(([name, route]) => [name, resolve(route)]));
 }
 
 /**
- * Input of `iptables-restore --noflush`, which brings our chains from `before` to `after` in one step. The rules of a port take turns: the first of three takes every
- * third connection, the next every second of the rest, the last what remains. Nothing when nothing has changed.
+ * Returns the desired rules. The rules of a port take turns: the first of three takes every third
+ * connection, the next every second of the rest, and the last one what remains.
  */
-export function kernelRules(before: WrittenPorts, after: PortChains, version: Family["version"]): readonly string[] {
-  const { destination, source, forward, retry } = CHAINS;
-  const routes = [...after].map(([name, route]) => ({ name, ...route }));
-  const ports = routes.flatMap(({ name, protocol, backends, isLocal }) => {
-    if (before.get(name)?.backends === backends) return [];
+export function kernelRules(ports: PortChains, version: Family["version"]): RuleSet {
+  const nat = new Map<string, readonly string[]>();
+  // Containers of this node go through the agent: a bridge does not send a packet back to where it came from.
+  const dispatch = ["-i docker+ -j RETURN"];
+  for (const [name, { protocol, port, backends, isLocal }] of ports) {
     const targets = backends.filter((backend) => isOf(backend, version));
-    return [`:${name} - [0:0]`, `-A ${name} -j CONNMARK --set-xmark ${isLocal ? MARKS.local : MARKS.masqueraded}`, ...turns(name, protocol, targets)];
-  });
-  const gone = [...before.keys()].filter((name) => !after.has(name));
-  const isKnown = before.size > 0 && routes.every(({ name }) => before.get(name) !== undefined);
-  if (isKnown && gone.length === 0) return ports.length === 0 ? [] : ["*nat", ...ports, "COMMIT"];
-
-  const lead = routes.map(({ name, protocol, port }) => `-A ${destination} -p ${protocol} --dport ${port} -j ${name}`);
-  const removed = gone.flatMap((name) => [`-F ${name}`, `-X ${name}`]);
-  return [
-    "*nat",
-    ...ports,
-    `:${destination} - [0:0]`,
-    `:${source} - [0:0]`,
-    // Containers of this node go through the agent: a bridge does not send a packet back to where it came from.
-    `-A ${destination} -i docker+ -j RETURN`,
-    ...lead,
-    `-A ${source} -m connmark --mark ${MARKS.masqueraded} -j MASQUERADE`,
-    ...removed,
-    "COMMIT",
-    "*filter",
-    `:${forward} - [0:0]`,
-    `-A ${forward} -m connmark --mark ${MARKS.masqueraded} -j ACCEPT`,
-    "COMMIT",
-    // The kernel forgets a connection that a task refuses. A client that does not hear the refusal repeats its SYN, which goes to the next task.
-    "*mangle",
-    `:${retry} - [0:0]`,
-    `-A ${retry} -p tcp --tcp-flags RST RST -m conntrack --ctdir REPLY -j DROP`,
-    `-A ${retry} ${UNREACHABLE[version]} -j DROP`,
-    "COMMIT",
-  ];
+    nat.set(name, [`-j CONNMARK --set-xmark ${isLocal ? MARKS.local : MARKS.masqueraded}`, ...turns(protocol, targets)]);
+    dispatch.push(`-p ${protocol} -m ${protocol} --dport ${port} -j ${name}`);
+  }
+  nat.set(CHAINS.destination, dispatch);
+  nat.set(CHAINS.source, [`-m connmark --mark ${MARKS.masqueraded} -j MASQUERADE`]);
+  const filter = new Map([[CHAINS.forward, [`-m connmark --mark ${MARKS.masqueraded} -j ACCEPT`]]]);
+  // The kernel forgets a connection that a task refuses. A client that does not hear the refusal repeats its SYN, which goes to the next task.
+  const retry = ["-p tcp -m tcp --tcp-flags RST RST -m conntrack --ctdir REPLY -j DROP", `${UNREACHABLE[version]} -j DROP`];
+  return { chains: { nat, filter, mangle: new Map([[CHAINS.retry, retry]]) }, hooks: HOOKS };
 }
 
-function turns(chain: string, protocol: KernelRoute["protocol"], backends: readonly Backend[]): readonly string[] {
+function turns(protocol: KernelRoute["protocol"], backends: readonly Backend[]): readonly string[] {
   return backends.map(({ host, port }, index) => {
     const every = backends.length - index;
     const turn = every === 1 ? "" : ` -m statistic --mode nth --every ${every} --packet 0`;
-    return `-A ${chain} -p ${protocol}${turn} -j DNAT --to-destination ${formatAddress(host, port)}`;
+    return `-p ${protocol}${turn} -j DNAT --to-destination ${formatAddress(host, port)}`;
   });
 }
 
@@ -122,9 +118,10 @@ function isOf({ host }: Backend, version: Family["version"]): boolean {
   return host.includes(":") === (version === 6);
 }
 
-/** Input of the same program: connections of this machine to its port `from` lead to its port `to`. */
-export function probeRules({ loopback }: Family, ports: { readonly from: number; readonly to: number }): readonly string[] {
+/** Returns rules that redirect this machine's connections from one loopback port to another. */
+export function probeRules({ loopback }: Family, ports: { readonly from: number; readonly to: number }): RuleSet {
   const target = `-m statistic --mode nth --every 1 --packet 0 -j DNAT --to-destination ${formatAddress(loopback, ports.to)}`;
-  const rule = `-A ${CHAINS.probe} -p tcp -d ${loopback} --dport ${ports.from}`;
-  return ["*nat", `:${CHAINS.probe} - [0:0]`, `${rule} -j CONNMARK --set-xmark ${MARKS.local}`, `${rule} ${target}`, "COMMIT"];
+  const match = `-p tcp -d ${loopback} --dport ${ports.from}`;
+  const nat = new Map([[CHAINS.probe, [`${match} -j CONNMARK --set-xmark ${MARKS.local}`, `${match} ${target}`]]]);
+  return { chains: { nat }, hooks: [{ table: "nat", chain: "OUTPUT", rule: `-p tcp -j ${CHAINS.probe}` }] };
 }

@@ -45,15 +45,7 @@ export const maxUdpClients = 4_096;
 export const maxUdpWaiting = 16;
 /** Pause between two looks at the kernel's connections while a task drains. */
 export const FLOWS_AGAIN_MS = 200;
-/** Of the list of open connections: some 200 bytes each, and by default the kernel tracks at most 262,144. */
-export const maxFlowListBytes = 64 * 1024 * 1024;
 /** Without `conntrack` the kernel's connections cannot be seen. A task that gets no new ones may go on answering for so long before it is stopped. */
 export const KERNEL_DRAIN_MS = 2_000;
-/** A change of the kernel's rules takes some ten milliseconds, or waits for another program that changes them. */
-export const RULES_MS = 10_000;
 /** A connection of this machine to itself, on trial. */
 export const PROBE_MS = 2_000;
-/** Of what commands say: a line tells why one has failed. */
-export const maxRuleOutputBytes = 4_096;
-/** Of all rules for addresses that the kernel has, everybody's: some 100 bytes each. */
-export const maxRuleListBytes = 16 * 1024 * 1024;

@@ -1,4 +1,5 @@
 import { KvorumError } from "../base/errors.ts";
+import { type Pass, Reconciler } from "../hostnet/index.ts";
 import { KernelPath, type KernelPathOptions } from "./kernel-path.ts";
 import type { KernelRoute } from "./kernel-rules.ts";
 
@@ -7,10 +8,8 @@ export type TrafficPath = "auto" | "agent" | "kernel";
 
 export interface PathChoiceOptions extends KernelPathOptions {
   readonly path: TrafficPath;
-  /** Resolves with whether an earlier agent may have left rules. */
-  readonly hadRules: Promise<boolean>;
-  /** Called when `hasRules` has changed. */
-  readonly onChange: () => void;
+  /** Leaves the rules in place when the agent stops, so that connections survive a restart. */
+  readonly keepRules: boolean;
 }
 
 /**
@@ -18,19 +17,19 @@ export interface PathChoiceOptions extends KernelPathOptions {
  * the client's address. Other ports stay with the agent, which retries at once and counts connections.
  */
 export class PathChoice implements AsyncDisposable {
-  readonly #with: PathChoiceOptions;
-  #opening: Promise<void> | undefined;
+  readonly #options: PathChoiceOptions;
+  readonly #reconciler: Reconciler;
   #kernel: KernelPath | undefined;
-  #hasRules = false;
-  #closed = false;
+  /** The kernel's share of the routes. Until it is known, the rules of a previous run stay. */
+  #routes: readonly KernelRoute[] | undefined;
+  /** Why the kernel path could not be opened at the last attempt. */
+  #unavailable: string | undefined;
+  #leftoversRemoved = false;
 
   constructor(options: PathChoiceOptions) {
-    this.#with = options;
-  }
-
-  /** Whether the kernel may have rules of ours. */
-  get hasRules(): boolean {
-    return this.#hasRules;
+    this.#options = options;
+    const { clock, logger } = options;
+    this.#reconciler = new Reconciler({ clock, logger, subject: "the rules for published ports", reconcile: (pass) => this.#reconcile(pass) });
   }
 
   /** Tasks that the kernel sends no new connections, and that may still be answering. */
@@ -38,65 +37,54 @@ export class PathChoice implements AsyncDisposable {
     return this.#kernel?.busy ?? [];
   }
 
-  /** Takes over the rules of an agent that was killed, or removes them. */
-  async takeOver(): Promise<void> {
-    if (await this.#with.hadRules) await this.#open();
-  }
-
   /** Who forwards the ports of a service without labels. */
   async usual(): Promise<"agent" | "kernel"> {
-    if (this.#with.path !== "kernel") return "agent";
-    await this.#open();
+    if (this.#options.path !== "kernel") return "agent";
+    if (this.#kernel === undefined) await this.#reconciler.request();
     return this.#kernel === undefined ? "agent" : "kernel";
   }
 
   /** Resolves when the kernel has its share of the routes. It is first tried out when a port needs it. */
-  async update(routes: (only: "all" | "local") => readonly KernelRoute[]): Promise<void> {
-    const { path, hadRules } = this.#with;
-    if (path === "agent") return;
-    const only = path === "kernel" ? "all" : "local";
-    if (this.#opening === undefined && routes(only).length === 0 && !(await hadRules)) return;
-    await this.#open();
-    await this.#kernel?.update(routes(only));
+  update(routes: (only: "all" | "local") => readonly KernelRoute[]): Promise<void> {
+    const { path } = this.#options;
+    this.#routes = path === "agent" ? [] : routes(path === "kernel" ? "all" : "local");
+    return this.#reconciler.request();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#closed = true;
-    await this.#opening;
+    await this.#reconciler[Symbol.asyncDispose]();
     if (this.#kernel === undefined) return;
-    await this.#kernel[Symbol.asyncDispose]();
-    this.#note(false);
+    this.#kernel[Symbol.dispose]();
+    if (!this.#options.keepRules || this.#routes?.length === 0) await KernelPath.clear(this.#options);
   }
 
-  async #open(): Promise<void> {
-    if (!this.#closed) this.#opening ??= this.#choose();
-    await this.#opening;
+  async #reconcile(pass: Pass): Promise<boolean> {
+    const isNeeded = this.#options.path === "kernel" || (this.#routes?.length ?? 0) > 0;
+    // Periodic passes retry: the engine, for example, enables forwarding only when it starts.
+    if (isNeeded && (this.#unavailable === undefined || pass.verify)) this.#kernel ??= await this.#openKernel();
+    const routes = this.#routes;
+    if (routes === undefined) return false;
+    if (this.#kernel !== undefined) return this.#kernel.update(routes, pass);
+    // Routes that arrived during this pass get a pass of their own, which may adopt the rules.
+    if (this.#leftoversRemoved || (routes.length > 0 && this.#unavailable === undefined)) return false;
+    await KernelPath.clear(this.#options);
+    this.#leftoversRemoved = true;
+    return false;
   }
 
-  async #choose(): Promise<void> {
-    this.#hasRules = await this.#with.hadRules;
-    this.#kernel = this.#with.path === "agent" ? undefined : await this.#tryKernel();
-    if (this.#kernel === undefined && this.#hasRules) await KernelPath.clear(this.#with);
-    this.#note(this.#kernel !== undefined);
-  }
-
-  async #tryKernel(): Promise<KernelPath | undefined> {
-    const { path, logger } = this.#with;
+  async #openKernel(): Promise<KernelPath | undefined> {
+    const { path, logger } = this.#options;
     const ports = path === "kernel" ? "all" : "local";
     try {
-      const kernel = await KernelPath.open({ ...this.#with, needsConntrack: path === "auto" });
+      const kernel = await KernelPath.open({ ...this.#options, needsConntrack: path === "auto" });
       logger.info("The kernel brings connections from published ports to tasks", { ports, ip_versions: kernel.versions.join() });
       return kernel;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      logger.warn("The agent brings connections from published ports to tasks: the kernel cannot", { ports, reason: error.message });
+      if (this.#unavailable !== error.message)
+        logger.warn("The agent brings connections from published ports to tasks: the kernel cannot", { ports, reason: error.message });
+      this.#unavailable = error.message;
       return undefined;
     }
-  }
-
-  #note(hasRules: boolean): void {
-    if (hasRules === this.#hasRules) return;
-    this.#hasRules = hasRules;
-    this.#with.onChange();
   }
 }

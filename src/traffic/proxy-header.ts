@@ -26,10 +26,13 @@ export function proxyHeader(version: ProxyProtocol, ends: Ends): Buffer {
   return Buffer.concat([SIGNATURE, head, body]);
 }
 
-/** On a socket for both versions of IP, IPv4 addresses come in a form of IPv6, such as `::ffff:10.0.0.1`. */
+/**
+ * Returns an address as the protocol requires it: without the zone of a link-local address, and
+ * with an IPv4-mapped address such as `::ffff:10.0.0.1` as IPv4.
+ */
 function plain(host: string): string {
   const mapped = /^::ffff:([\d.]+)$/i.exec(host)?.[1];
-  return mapped ?? host;
+  return mapped ?? host.replace(/%.*$/, "");
 }
 
 function ipv6Bytes(host: string): Buffer {
@@ -39,7 +42,7 @@ function ipv6Bytes(host: string): Buffer {
     Buffer.from(host.split(".").map(Number)).copy(bytes, 12);
     return bytes;
   }
-  const [before = "", after] = host.replace(/%.*$/, "").split("::");
+  const [before = "", after] = host.split("::");
   const head = before === "" ? [] : before.split(":");
   const tail = after === undefined || after === "" ? [] : after.split(":");
   for (const [at, group] of head.entries()) bytes.writeUInt16BE(Number.parseInt(group, 16), 2 * at);

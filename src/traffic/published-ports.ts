@@ -46,6 +46,8 @@ export class PublishedPorts implements AsyncDisposable {
   readonly #open = new Map<string, Published>();
   /** By service: its ports that are open here. */
   readonly #keys = new Map<string, ReadonlySet<string>>();
+  /** Pending attempts to open a port. They never reject. */
+  readonly #attempts = new Set<Promise<void>>();
 
   constructor(options: PublishedPortsOptions) {
     this.#with = options;
@@ -59,6 +61,11 @@ export class PublishedPorts implements AsyncDisposable {
   /** Whether it is not known yet of some port. */
   get opening(): boolean {
     return [...this.#open.values()].some(({ port, fault }) => port === undefined && fault === "");
+  }
+
+  /** Resolves when every port is either open or known to be unavailable. */
+  async settled(): Promise<void> {
+    while (this.#attempts.size > 0) await Promise.all(this.#attempts);
   }
 
   /** Opens and closes what has to be after a change, and tells each port its tasks. */
@@ -132,6 +139,9 @@ export class PublishedPorts implements AsyncDisposable {
       published.fault = "";
       this.#with.onOpen();
     });
+    const forget = (): void => void this.#attempts.delete(attempt);
+    const attempt = opening.then(forget, forget);
+    this.#attempts.add(attempt);
     inBackground(opening, (error) => {
       if (published.closed) return;
       if (published.fault === "") logger.warn("Cannot open a published port on this node; trying again", { port: published.key, error: messageOf(error) });

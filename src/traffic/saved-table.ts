@@ -17,8 +17,6 @@ export interface SavedTableOptions {
 /** What a node last knew. */
 export interface Known {
   readonly nodeId: string;
-  /** Whether there are rules of the kernel. */
-  readonly kernel: boolean;
   readonly services: readonly TrafficService[];
 }
 
@@ -105,5 +103,5 @@ function decode(bytes: Buffer): Known {
   const body = bytes.subarray(end + 1);
   if (crc32(body) !== head.checksum) throw new Error("its checksum is wrong");
   const services = body.toString("utf8").split("\n").slice(0, -1);
-  return { nodeId: head.nodeId ?? "", kernel: head.kernel === true, services: services.map((line): TrafficService => JSON.parse(line)) };
+  return { nodeId: head.nodeId ?? "", services: services.map((line): TrafficService => JSON.parse(line)) };
 }

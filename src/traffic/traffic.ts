@@ -1,6 +1,7 @@
 import { passBugs } from "../base/assert.ts";
 import { inBackground } from "../base/background.ts";
 import { messageOf } from "../base/errors.ts";
+import type { TaskRow, TrafficChanges } from "../model/index.ts";
 import { type Clock, type Files, type Logger, type Metrics, type Network, type Processes, pause, type Random, type TcpSockets } from "../platform/index.ts";
 import { FOLLOW_BUSY_MS, FOLLOW_CLOSED_MS, FOLLOW_MS, FOLLOW_REST, FOLLOW_REST_MAX_MS, REMEMBER_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
 import { PathChoice, type TrafficPath } from "./path-choice.ts";
@@ -10,6 +11,7 @@ import { Relays } from "./relays.ts";
 import { type Known, SavedTable } from "./saved-table.ts";
 import type { ServiceNames } from "./service-names.ts";
 import { Table } from "./table.ts";
+import { TaskPortGuard } from "./task-port-guard.ts";
 
 export interface TrafficOptions {
   readonly clock: Clock;
@@ -22,7 +24,8 @@ export interface TrafficOptions {
   readonly file: string;
   /** Addresses of this node on which ports are published: the first that can be had. */
   readonly hosts: readonly string[];
-  readonly path: TrafficPath;
+  /** `undefined`: the agent never reads or changes the host's firewall, and relays every port. */
+  readonly firewall: { readonly path: TrafficPath; readonly allowedCidrs: readonly string[] } | undefined;
   readonly processes: Processes;
   /** Opens what connections are relayed by: `TcpSockets.open`. With `undefined`, Node's own sockets do. */
   readonly openSockets: () => Promise<TcpSockets | undefined>;
@@ -39,7 +42,10 @@ export class Traffic implements AsyncDisposable {
   readonly #sockets: Promise<TcpSockets | undefined>;
   readonly #saved: SavedTable;
   readonly #remembering: Disposable;
-  readonly #choice: PathChoice;
+  readonly #choice: PathChoice | undefined;
+  readonly #guard: TaskPortGuard | undefined;
+  /** Only a node with tasks behind published ports requests the node addresses, which can be many. */
+  #hasHadBackends = false;
   /** Of this node in the swarm. */
   #nodeId = "";
   /** Somebody has said where tasks are, or that there are none for this node. */
@@ -53,15 +59,22 @@ export class Traffic implements AsyncDisposable {
     this.#ports = new PublishedPorts({ ...options, relays: this.#relays, sockets: this.#sockets, onOpen });
     this.#saved = new SavedTable(options);
     const known = this.#saved.read();
-    const hadRules = known.then((before) => before?.kernel === true);
-    this.#choice = new PathChoice({ ...options, hadRules, onChange: () => inBackground(this.#saveChoice(known), this.#failed) });
-    inBackground(this.#choice.takeOver(), this.#failed);
+    // Without a data directory the tasks end with the agent, so its rules end too.
+    const firewall = options.firewall && { ...options, ...options.firewall, keepRules: options.file !== "" };
+    this.#choice = firewall && new PathChoice(firewall);
+    this.#guard = firewall && new TaskPortGuard(firewall);
     this.#remembering = options.clock.after(REMEMBER_MS, () => inBackground(this.#remember(known), this.#failed));
   }
 
   /** Who brings connections to tasks on this node, unless the labels of a service call for the other. */
-  path(): Promise<"agent" | "kernel"> {
-    return this.#choice.usual();
+  async path(): Promise<"agent" | "kernel"> {
+    return this.#choice?.usual() ?? "agent";
+  }
+
+  /** Sets the tasks that are assigned to this node. */
+  setLocalTasks(tasks: readonly TaskRow[]): void {
+    this.names.clients = tasks;
+    if (this.#guard !== undefined) inBackground(this.#guard.setTasks(tasks), this.#failed);
   }
 
   /** What containers of this node find under the names of services. */
@@ -80,6 +93,7 @@ export class Traffic implements AsyncDisposable {
   forget(): void {
     this.#heard = true;
     this.#table.clear();
+    this.setLocalTasks([]);
     this.#save();
     const nothing = { whole: true, services: [], removed: [] };
     this.#ports.update(nothing, "");
@@ -89,8 +103,9 @@ export class Traffic implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#remembering[Symbol.dispose]();
+    // First, so that closing the ports does not remove their rules.
+    await Promise.all([this.#choice?.[Symbol.asyncDispose](), this.#guard?.[Symbol.asyncDispose]()]);
     await this.#ports[Symbol.asyncDispose]();
-    await this.#choice[Symbol.asyncDispose]();
     this.#relays.closeAll();
     (await this.#sockets)?.[Symbol.dispose]();
     await this.#saved.flush();
@@ -101,15 +116,18 @@ export class Traffic implements AsyncDisposable {
     let seen = "";
     for (let waitMs = RETRY_MIN_MS; !signal.aborted; ) {
       try {
-        const busy = [...this.#relays.busy((taskId) => this.#table.has(taskId)), ...this.#choice.busy];
+        const busy = [...this.#relays.busy((taskId) => this.#table.has(taskId)), ...(this.#choice?.busy ?? [])];
         const { closed, opening } = this.#ports;
         const pauseMs = busy.length > 0 || opening ? FOLLOW_BUSY_MS : Object.keys(closed).length > 0 ? FOLLOW_CLOSED_MS : FOLLOW_MS;
-        const told = await port.changes({ seen, busy, closed, partial: true, waitMs: pauseMs });
+        const nodesDigest = this.#hasHadBackends || this.#guard?.hasPorts === true ? this.#guard?.digest : undefined;
+        const told = await port.changes({ seen, busy, closed, partial: true, nodesDigest, waitMs: pauseMs });
+        if (nodesDigest !== undefined && !signal.aborted) await this.#guard?.setNodes(told.nodes);
         let tookMs = -clock.now();
         const changes = this.#table.completed(told);
         tookMs += clock.now();
         if (signal.aborted) return;
         waitMs = RETRY_MIN_MS;
+        this.#hasHadBackends ||= hasBackendOn(port.nodeId, changes);
         if (!changes.whole && changes.services.length + changes.removed.length === 0) {
           seen = changes.seen;
           continue;
@@ -158,19 +176,19 @@ export class Traffic implements AsyncDisposable {
   }
 
   #known(): Known {
-    return { nodeId: this.#nodeId, kernel: this.#choice.hasRules, services: this.#table.services };
-  }
-
-  /** Written at once: if this agent is killed, the next one has to know that there are rules. */
-  async #saveChoice(reading: Promise<Known | undefined>): Promise<void> {
-    const known = await reading;
-    this.#saved.save(() => (this.#heard || known === undefined ? this.#known() : { ...known, kernel: this.#choice.hasRules }));
-    await this.#saved.flush();
+    return { nodeId: this.#nodeId, services: this.#table.services };
   }
 
   readonly #failed = (error: unknown): void => this.#with.logger.error("Cannot balance traffic", { error: messageOf(error) });
 
-  #tellKernel(): Promise<void> {
-    return this.#choice.update((only) => this.#ports.kernelRoutes(only));
+  async #tellKernel(): Promise<void> {
+    if (this.#choice === undefined) return;
+    // After a restart, a port that is still being opened would otherwise lose its rules briefly.
+    await this.#ports.settled();
+    await this.#choice.update((only) => this.#ports.kernelRoutes(only));
   }
+}
+
+function hasBackendOn(nodeId: string, { services }: TrafficChanges): boolean {
+  return services.some(({ ports, tasks }) => ports.length > 0 && tasks.some((task) => task.nodeId === nodeId));
 }

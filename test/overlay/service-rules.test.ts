@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { parseTables, planRules, type Tables } from "../../src/hostnet/index.ts";
 import type { TrafficService } from "../../src/model/index.ts";
-import { chainsIn, changesOf, rulesOf, type ServiceRules, virtualAddressesOf } from "../../src/overlay/service-rules.ts";
+import { adoptRules, isServiceChain, rulesOf, virtualAddressesOf } from "../../src/overlay/service-rules.ts";
 
-const NOTHING: ServiceRules = { nat: new Map(), raw: new Map() };
+const NOTHING = adoptRules({}).chains;
+const changesOf = (before: Tables, after: Tables): readonly string[] => planRules(before, { chains: after, hooks: [] }, isServiceChain);
 const NETWORKS = new Map([["net", { id: "net", vxlanId: 7, gateways: ["10.0.0.1/24"] }]]);
 
 /** On a network that is here and on one that is not; its first task is on this node. */
@@ -20,19 +22,18 @@ function service(...tasks: readonly string[]): TrafficService {
   return { id: "s", name: "web", labels: {}, ports: [], virtualIps, tasks: rows };
 }
 
-const rules = (before: ServiceRules, turn: number, ...tasks: readonly string[]): ServiceRules =>
-  rulesOf(virtualAddressesOf(service(...tasks), turn), { networks: NETWORKS, nodeId: "here", before });
+const rules = (before: Tables, turn: number, ...tasks: readonly string[]): Tables =>
+  rulesOf(virtualAddressesOf(service(...tasks), turn), { networks: NETWORKS, nodeId: "here", before }).chains;
 
 describe("the rules for virtual addresses", () => {
   it("lead to each task in turn, and from a task to itself by way of the gateway", () => {
     assert.deepEqual(changesOf(NOTHING, rules(NOTHING, 4, "10.0.0.2", "10.0.0.3", "10.0.0.4")), [
-      ...["*raw", ":KVORUM-UDP - [0:0]", "COMMIT"],
-      ...["*nat", ":KVORUM-10.0.0.9 - [0:0]", ":KVORUM-SERVICES - [0:0]", ":KVORUM-SELF - [0:0]"],
+      ...["*nat", ":KVORUM-SERVICES - [0:0]", ":KVORUM-SELF - [0:0]", ":KVORUM-10.0.0.9 - [0:0]"],
+      "-A KVORUM-SERVICES -d 10.0.0.9/32 -j KVORUM-10.0.0.9",
+      "-A KVORUM-SELF -s 10.0.0.2/32 -d 10.0.0.2/32 -j SNAT --to-source 10.0.0.1",
       "-A KVORUM-10.0.0.9 -m statistic --mode nth --every 3 --packet 0 -j DNAT --to-destination 10.0.0.3",
       "-A KVORUM-10.0.0.9 -m statistic --mode nth --every 2 --packet 0 -j DNAT --to-destination 10.0.0.4",
       "-A KVORUM-10.0.0.9 -j DNAT --to-destination 10.0.0.2",
-      "-A KVORUM-SERVICES -d 10.0.0.9/32 -j KVORUM-10.0.0.9",
-      "-A KVORUM-SELF -s 10.0.0.2/32 -d 10.0.0.2/32 -j SNAT --to-source 10.0.0.1",
       "COMMIT",
     ]);
   });
@@ -56,10 +57,10 @@ describe("the rules for virtual addresses", () => {
       ...["-A PREROUTING -j KVORUM-SERVICES", "-A KVORUM-10.0.0.9 -j DNAT --to-destination 10.0.0.2", "-A KVORUM-SERVICES -d 10.0.0.9/32 -j KVORUM-10.0.0.9"],
       ...["-A KVORUM-SELF -s 10.0.0.2/32 -d 10.0.0.2/32 -j SNAT --to-source 10.0.0.1", "COMMIT", ""],
     ].join("\n");
-    const before = { nat: chainsIn(saved), raw: chainsIn("") };
-    assert.deepEqual(changesOf({ ...before, raw: new Map([["KVORUM-UDP", []]]) }, rules(before, 0, "10.0.0.2")), []);
+    const before = adoptRules(parseTables(saved)).chains;
+    assert.deepEqual(changesOf(before, rules(before, 0, "10.0.0.2")), []);
 
-    const without = rulesOf([], { networks: NETWORKS, nodeId: "here", before });
+    const without = rulesOf([], { networks: NETWORKS, nodeId: "here", before }).chains;
     assert.deepEqual(changesOf(before, without).slice(-6), [
       ...["*nat", ":KVORUM-SERVICES - [0:0]", ":KVORUM-SELF - [0:0]", ":KVORUM-10.0.0.9 - [0:0]", "-X KVORUM-10.0.0.9", "COMMIT"],
     ]);

@@ -32,19 +32,26 @@ it("virtual addresses lead nowhere where the kernel refuses, which is tried agai
   const processes = {
     run: () => {
       runs++;
-      return Promise.resolve({ exitCode: 1, output: { kept: Buffer.from("no such module"), total: 14 }, timedOut: false });
+      return Promise.resolve({ exitCode: 1, output: { kept: Buffer.from("no such module"), totalBytes: 14 }, timedOut: false });
     },
   } as unknown as Processes;
   const kernel = new Kernel(processes);
   const { logger } = new TestLog();
-  const addresses = new VirtualAddresses({ kernel, devices: new Devices(kernel, 1), clock, logger, turn: 0, networks: () => [] });
-  await addresses.open();
+  const addresses = new VirtualAddresses({
+    kernel,
+    devices: new Devices({ kernel, clock, processId: 1, findNetwork: () => undefined }),
+    clock,
+    logger,
+    turn: 0,
+    networks: () => [],
+  });
+  await addresses.renew();
   await addresses.update({ whole: true, services: [], removed: [] }, "here");
   assert.deepEqual([addresses.path, addresses.work, runs], ["none", false, 2]);
   clock.turn(10_000);
-  await until("it is tried again", () => clock.timers === 3);
+  await until("it is tried again", () => clock.timers === 2);
   assert.equal(runs, 3);
-  addresses[Symbol.dispose]();
+  await addresses[Symbol.asyncDispose]();
   clock.turn(60_000);
   assert.equal(runs, 3);
 });
@@ -93,11 +100,11 @@ describe("virtual addresses in the kernel", { timeout: 60_000 }, () => {
       run: (request) => processes.run({ ...request, command: onHost(...request.command) }),
     };
     const kernel = new Kernel(there);
-    const devices = new Devices(kernel, host.pid);
-    const networks = () => (devices.has(NETWORK.vxlanId) ? [{ id: NETWORK.id, vxlanId: NETWORK.vxlanId, gateways: ["10.0.0.1/24"] }] : []);
-    const addresses = new VirtualAddresses({ kernel, devices, clock, logger: log.logger, turn: 0, networks });
-    await devices.takeOver();
-    await addresses.open();
+    const devices = new Devices({ kernel, clock, processId: host.pid, findNetwork: () => NETWORK });
+    const networks = () => (devices.networks.length > 0 ? [{ id: NETWORK.id, vxlanId: NETWORK.vxlanId, gateways: ["10.0.0.1/24"] }] : []);
+    const addresses = scope.use(new VirtualAddresses({ kernel, devices, clock, logger: log.logger, turn: 0, networks }));
+    await devices.reconcile();
+    await addresses.renew();
     return { devices, addresses };
   }
 
@@ -140,6 +147,7 @@ describe("virtual addresses in the kernel", { timeout: 60_000 }, () => {
     assert.deepEqual([await said("a"), await said("b")], ["bbbb", "bbbb"]);
     assert.match(await run("ip", "netns", "exec", "kvorum", "iptables-save", "-t", "raw"), /-d 10\.0\.0\.9\/32 -p udp -j CT --zone-orig 1/);
 
+    await first.addresses[Symbol.asyncDispose]();
     const second = await begin();
     assert.equal(await said("a"), "bbbb", "before the cluster has said anything");
     const counted = (): Promise<string> => run("ip", "netns", "exec", "kvorum", "iptables", "-t", "nat", "-vnL", `KVORUM-${ADDRESS}`);
@@ -147,7 +155,7 @@ describe("virtual addresses in the kernel", { timeout: 60_000 }, () => {
     await second.addresses.update(web("10.0.0.3"), "here");
     assert.equal(await counted(), before, "the rule was not written again");
     await second.addresses.update({ whole: true, services: [], removed: [] }, "here");
-    assert.doesNotMatch(await run("ip", "netns", "exec", "kvorum", "iptables-save"), /TRIAL|10\.0\.0/);
+    assert.doesNotMatch(await run("ip", "netns", "exec", "kvorum", "iptables-save"), /10\.0\.0/);
     assert.doesNotMatch(await run("ip", "-n", "kvorum", "addr"), /10\.0\.0\.9/);
   });
 });

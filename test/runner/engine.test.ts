@@ -51,6 +51,7 @@ describe("tasks as containers", () => {
     const sharedNetworks: SharedNetworks = {
       nameServers: [],
       settingsOf: () => assert.fail("the engine has it"),
+      adopt: async () => undefined,
       expect: () => undefined,
       nameAttached: async () => undefined,
       keepAddresses: async (id, addresses) => void kept.push([id, ...addresses]),
@@ -82,6 +83,7 @@ describe("tasks as containers", () => {
     const sharedNetworks: SharedNetworks = {
       nameServers: [],
       settingsOf: () => assert.fail("the engine has it"),
+      adopt: async () => undefined,
       expect: () => undefined,
       keepAddresses: async () => undefined,
       nameAttached: async (...what) => {

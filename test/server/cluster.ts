@@ -23,7 +23,7 @@ export function configOf(number: number, changes: Partial<RuntimeConfig> = {}): 
     dataDir: "",
     bootstrap: false,
     bootstrapExpect: 0,
-    engine: { host: "", api: "", processes: false, spareSandboxes: 0, publishPath: "agent" },
+    engine: { host: "", api: "", processes: false, spareSandboxes: 0, publishPath: "agent", taskPortAllowedCidrs: [] },
     access: {
       enabled: false,
       defaultPolicy: "allow",

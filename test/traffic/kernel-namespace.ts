@@ -80,23 +80,23 @@ async function connectMachines(): Promise<void> {
 async function turns(): Promise<unknown> {
   const both = ["10.9.0.2", "fd00:9::2"].flatMap((host) => [task(81, host), task(82, host)]);
   const killed = await KernelPath.open(options);
-  await killed.update([route(...both)]);
+  await killed.update([route(...both)], { verify: false });
   const first = { four: await clients(4), six: await clients(4, "fd00:9::1") };
-  await using next = await KernelPath.open(options); // the first one has been killed and has left its rules
+  using next = await KernelPath.open(options); // the first one has been killed and has left its rules
   const meanwhile = await clients(1);
-  await next.update([route(...both.slice(1))]);
+  await next.update([route(...both.slice(1))], { verify: false });
   return { versions: next.versions, ...first, meanwhile, after: await clients(2), calls: rules().filter((line) => line.includes("-j KVORUM-PUBLISH")).length };
 }
 
 async function losses(): Promise<Record<string, unknown>> {
-  await using kernel = await KernelPath.open(options);
-  await kernel.update([route(task(80), task(80, "10.9.0.3"))]); // the first refuses, the second is on a dead machine
+  using kernel = await KernelPath.open(options);
+  await kernel.update([route(task(80), task(80, "10.9.0.3"))], { verify: false }); // the first refuses, the second is on a dead machine
   const waiting = client("hold");
   await until("the client tries the second", () => run("conntrack", "-L").includes("src=10.9.0.3"));
-  await kernel.update([route(task(81)), { ...route({ ...task(81), taskId: "udp" }), protocol: "udp" }]);
+  await kernel.update([route(task(81)), { ...route({ ...task(81), taskId: "udp" }), protocol: "udp" }], { verify: false });
   const retried = await waiting;
   const udp = [await client("udp")];
-  await kernel.update([route(task(82)), { ...route(task(82)), protocol: "udp" }]);
+  await kernel.update([route(task(82)), { ...route(task(82)), protocol: "udp" }], { verify: false });
   await until("only one task is busy", () => kernel.busy.length <= 1);
   const { busy } = kernel;
   udp.push(await client("udp"));
@@ -107,9 +107,9 @@ async function losses(): Promise<Record<string, unknown>> {
 
 async function automatic(): Promise<unknown> {
   await once(createServer((socket) => socket.end(`83 ${socket.remoteAddress}`)).listen(83, "10.9.0.1"), "listening");
-  await using choice = new PathChoice({ ...options, path: "auto", hadRules: Promise.resolve(false), onChange: () => undefined });
+  await using choice = new PathChoice({ ...options, path: "auto", keepRules: false });
   await choice.update((only) => (only === "local" ? [] : [route(task(81))]));
-  const hadRules = choice.hasRules;
+  const hadRules = rules().some((line) => line.includes("KVORUM"));
   await choice.update(() => [{ ...route(task(49153, "10.9.0.1")), isLocal: true }]);
   return { hadRules, answer: await client("tcp") };
 }

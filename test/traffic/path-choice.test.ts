@@ -14,12 +14,11 @@ describe("PathChoice", () => {
       scriptFile: (script) => platform.processes.scriptFile(script),
       run: (request) => platform.processes.run({ ...request, command: ["no-such-program"] }),
     };
-    const options = { ...platform, processes, logger: platform.log.logger, hadRules: Promise.resolve(false), onChange: () => undefined };
+    const options = { ...platform, processes, logger: platform.log.logger, keepRules: false };
     await using choice = new PathChoice({ ...options, path: "auto" });
 
     await choice.update(() => [{ protocol: "tcp", port: 8080, backends: [], isLocal: true, drainMs: 0 }]);
 
-    assert.equal(choice.hasRules, false);
     assert.match(log.join(), /install conntrack/);
   });
 });

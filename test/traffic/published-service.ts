@@ -39,7 +39,7 @@ export class PublishedService implements AsyncDisposable {
     this.#service = { id: "s1", name: "web", labels: {}, ports: [published], virtualIps: [], tasks: [] };
     const platform = realPlatform(this.scope, { log: { level: "debug", write: (line) => this.log.push(line) } });
     this.#metrics = platform.metricsView;
-    this.traffic = this.scope.use(new Traffic({ ...platform, logger: platform.log.logger, file, hosts: [host], path: "agent", openSockets }));
+    this.traffic = this.scope.use(new Traffic({ ...platform, logger: platform.log.logger, file, hosts: [host], firewall: undefined, openSockets }));
     this.scope.use(this.traffic.follow({ nodeId: "n1", changes: (request) => this.#changes(request) }));
   }
 

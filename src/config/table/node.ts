@@ -1,5 +1,5 @@
 import { CHECK, SERVICE } from "../schema/services.ts";
-import { bool, definitions, duration, int, type SettingEntry, text, textMap } from "./entry.ts";
+import { bool, definitions, duration, int, type SettingEntry, text, textMap, texts } from "./entry.ts";
 
 export const NODE: readonly SettingEntry[] = [
   text("datacenter", "Datacenter of this agent.", { default: "dc1", flag: "datacenter" }),
@@ -67,6 +67,11 @@ export const ENGINE: readonly SettingEntry[] = [
       default: "auto",
       own: true,
     },
+  ),
+  texts(
+    "task_port_allowed_cidrs",
+    "Network (CIDR) that may connect to the ports of tasks behind published ports, in addition to the cluster's nodes. See [services](orchestrator.md#task-ports).",
+    { own: true },
   ),
   text("engine_api", "Where the Docker Engine API is served for the whole cluster: unix://PATH or tcp://IP:PORT.", { flag: "engine-api", own: true }),
   int("spare_sandboxes", "Containers kept ready, each with a network for a task: tasks without ports or networks start faster.", {

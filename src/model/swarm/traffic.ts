@@ -40,7 +40,16 @@ export interface TrafficQuestion {
   readonly closed?: Readonly<Record<string, string>> | undefined;
   /** It understands `changed`. Agents that do not say so get all tasks of a service in which one has changed. */
   readonly partial?: boolean | undefined;
+  /** Requests the node addresses. The digest of the list that the node has, or empty. */
+  readonly nodesDigest?: string | undefined;
   readonly waitMs: number;
+}
+
+/** The IP addresses of the cluster's nodes. */
+export interface NodeAddresses {
+  readonly digest: string;
+  /** Omitted if the request had the same digest. */
+  readonly addresses?: readonly string[];
 }
 
 /** What has changed since the last answer. */
@@ -52,6 +61,8 @@ export interface TrafficChanges {
   readonly services: readonly TrafficService[];
   /** Ids of services that have neither ports nor names any more. */
   readonly removed: readonly string[];
+  /** Present if the request had `nodesDigest`, unless the leader is too old to know that field. */
+  readonly nodes?: NodeAddresses;
   /** Services that the agent knows, and of which only these tasks are others, or gone (their ids). */
   readonly changed?: readonly { readonly id: string; readonly tasks: readonly TrafficTask[]; readonly gone: readonly string[] }[];
 }

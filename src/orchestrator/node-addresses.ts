@@ -1,0 +1,31 @@
+import { createHash } from "node:crypto";
+import { differences } from "../base/cow-diff.ts";
+import type { NodeAddresses } from "../model/index.ts";
+import type { SwarmView } from "../state/index.ts";
+
+/**
+ * Lists the addresses of the cluster's nodes. The digest depends only on the addresses, so agents
+ * do not download the list again after a leader change.
+ */
+export class NodeAddressList {
+  #nodes: SwarmView["nodes"] | undefined;
+  #list: Required<NodeAddresses> = { digest: "", addresses: [] };
+
+  /** Returns the list, without its addresses if the caller already has this digest. */
+  since({ nodes }: Pick<SwarmView, "nodes">, digest: string): NodeAddresses {
+    if (this.#hasChanged(nodes)) {
+      const unique = new Set([...nodes.entries()].map(([, { status }]) => status.address));
+      const addresses = [...unique].filter((address) => address !== "").sort();
+      this.#list = { digest: createHash("sha256").update(addresses.join()).digest("base64url"), addresses };
+    }
+    this.#nodes = nodes;
+    return digest === this.#list.digest ? { digest } : this.#list;
+  }
+
+  #hasChanged(nodes: SwarmView["nodes"]): boolean {
+    if (this.#nodes === undefined) return true;
+    if (this.#nodes === nodes) return false;
+    for (const { before, after } of differences(this.#nodes, nodes)) if (before?.status.address !== after?.status.address) return true;
+    return false;
+  }
+}

@@ -1,0 +1,55 @@
+import type { EngineNetwork } from "./engine-network.ts";
+import type { Link } from "./kernel.ts";
+import { bridgeOf, vxlanOf } from "./names.ts";
+
+/** The desired devices of one network. */
+export interface DesiredDevices {
+  readonly network: EngineNetwork;
+  /** Hardware address of the bridge, which containers cache for the gateway and for services. */
+  readonly mac: string;
+  /** Bridge-side ends of the containers' veth pairs. */
+  readonly ports: ReadonlySet<string>;
+  /** Virtual addresses of services, without prefix lengths. */
+  readonly services: ReadonlySet<string>;
+}
+
+/**
+ * Returns the `ip -batch` lines that bring one network's devices from `links` to the desired state.
+ * The VXLAN device has to be created beforehand, because that happens in another namespace.
+ */
+export function planDevices({ network, mac, ports, services }: DesiredDevices, links: ReadonlyMap<string, Link>): readonly string[] {
+  const { vxlanId, mtu, gateways } = network;
+  const name = bridgeOf(vxlanId);
+  const bridge = links.get(name);
+  const lines: string[] = [];
+  // Without an explicit address, a bridge takes the lowest one of its ports whenever they change.
+  if (bridge === undefined) lines.push(`link add ${name} address ${mac} mtu ${mtu} type bridge`);
+  else if (bridge.mac !== mac) lines.push(`link set ${name} address ${mac}`);
+
+  for (const member of [vxlanOf(vxlanId), ...ports]) {
+    const link = links.get(member);
+    if (link?.master !== name || link.mtu !== mtu || !link.up) lines.push(`link set ${member} mtu ${mtu} master ${name} up`);
+    if (ports.has(member) && (link?.alias !== name || !link.hairpin)) lines.push(...configurePort(member, name));
+  }
+  if (bridge?.mtu !== mtu || !bridge.up) lines.push(`link set ${name} mtu ${mtu} up`);
+
+  const present = new Set(bridge?.addresses);
+  const wanted = new Set([...gateways, ...[...services].map((address) => `${address}/32`)]);
+  for (const address of present) if (!wanted.has(address)) lines.push(`addr del ${address} dev ${name}`);
+  for (const address of wanted) if (!present.has(address)) lines.push(`addr replace ${address} dev ${name}${address.includes(":") ? " nodad" : ""}`);
+  return lines;
+}
+
+/**
+ * Returns the lines that configure a port of a bridge. The alias records the port's network in case
+ * the bridge is deleted. Hairpin mode lets a container reach itself by its service's address.
+ */
+export function configurePort(port: string, bridge: string): readonly string[] {
+  return [`link set ${port} alias ${bridge}`, `link set ${port} up type bridge_slave hairpin on`];
+}
+
+/** Returns the virtual addresses that a bridge has, without prefix lengths. */
+export function serviceAddresses(bridge: Link | undefined): readonly string[] {
+  const addresses = (bridge?.addresses ?? []).filter((address) => address.endsWith("/32") && !address.includes(":"));
+  return addresses.map((address) => address.slice(0, -"/32".length));
+}

@@ -1,0 +1,51 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { it } from "node:test";
+import { fileURLToPath } from "node:url";
+import type { Clock } from "../../src/platform/index.ts";
+import { cannotRun } from "./missing.ts";
+import { missingForNetworks } from "./network.ts";
+
+const INSIDE = "KVORUM_TEST_IN_NAMESPACE";
+const PREPARE = 'mount --make-rprivate / && mount -t tmpfs tmpfs /run && ip link set lo up && exec "$@"';
+
+/**
+ * Runs a test file again in private network, mount and PID namespaces, where `define` declares its
+ * tests. They can change devices and firewall rules freely, and all their processes end with them.
+ */
+export function inNamespace(title: string, { file, tools }: { readonly file: string; readonly tools: readonly string[] }, define: () => void): void {
+  if (process.env[INSIDE] !== undefined) return define();
+  it(title, { timeout: 300_000 }, (t) => {
+    const missing = missingForNetworks() ?? tools.find((tool) => spawnSync("sh", ["-c", `command -v ${tool}`]).status !== 0);
+    if (missing !== undefined) return cannotRun(t, missing);
+    const path = fileURLToPath(file);
+    const node = [process.execPath, ...(path.endsWith(".ts") ? ["--import", "tsx"] : []), path];
+    const { NODE_TEST_CONTEXT: _, ...env } = process.env;
+    const namespaces = ["--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child=KILL"];
+    const { status, stdout, stderr } = spawnSync("unshare", [...namespaces, "sh", "-c", PREPARE, "sh", ...node], {
+      env: { ...env, [INSIDE]: "1" },
+      encoding: "utf8",
+      timeout: 280_000,
+      killSignal: "SIGKILL",
+    });
+    assert.equal(status, 0, stdout + stderr);
+    assert.match(stdout, /\bpass [1-9]/);
+  });
+}
+
+/** Runs a shell command and returns its standard output. Throws if it fails. */
+export function shell(command: string): string {
+  const { status, stdout, stderr } = spawnSync("sh", ["-ec", command], { encoding: "utf8" });
+  assert.equal(status, 0, `${command}: ${stderr}`);
+  return stdout;
+}
+
+/** Returns a clock on which the reconcilers' five-second interval takes 50 ms. */
+export function withShortInterval(clock: Clock): Clock {
+  return {
+    now: () => clock.now(),
+    wall: () => clock.wall(),
+    soon: (run) => clock.soon(run),
+    after: (ms, run) => clock.after(ms === 5_000 ? 50 : ms, run),
+  };
+}

@@ -52,6 +52,7 @@ const nodeReport = record<NodeReport>({
   tunnelKey: optional(text),
   issuer: optional(text),
   leaving: optional(flag),
+  stopping: optional(flag),
   statuses: list(record({ taskId: text, status: having({ state: text as Shape<never> }) })), // who reads it knows the states
 });
 const admission = record<Admission>({

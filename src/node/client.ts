@@ -63,7 +63,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       scope.spawn("certificate", (signal) => keepIdentity(client, { clock: platform.clock, logger, store: storeOf(options) }, signal));
     await beginJoins({ config, platform, pools, scope, giveUp: () => stopping.begin("not-joined") });
     stopping.checkpoint();
-    stopping.serves({ depart: () => leavePools(pools), reload: () => client.reload() });
+    stopping.serves({ depart: () => leavePools(pools), reload: () => client.reload(), beforeStop: options.beforeStop });
     logger.info("Client started", { id, name: config.nodeName, address: pools.lan.address });
     return client;
   } catch (error) {
@@ -152,6 +152,7 @@ function describe(
       interfaces = opened;
     },
     leave: async () => {
+      await options.beforeStop?.("leave");
       await leavePools(pools);
       stopping.begin("left");
     },

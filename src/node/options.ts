@@ -72,6 +72,8 @@ export interface NodeOptions {
   readonly identity?: AgentIdentity | undefined;
   /** What HTTP asks about this agent's place in a swarm. */
   readonly swarm?: SwarmMember | undefined;
+  /** Called on SIGINT, SIGTERM or a request to leave, while servers are reachable. Must not reject. */
+  readonly beforeStop?: ((cause: "signal" | "leave") => Promise<void>) | undefined;
 }
 
 /** Why a node stopped. */

@@ -90,7 +90,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
     if (pools !== undefined) await beginJoins({ config, platform, pools, scope, giveUp: () => stopping.begin("not-joined") });
     if (joinsFirst && !(await metServers(pools, config))) await bootstrap(config, raft, rpc);
     stopping.checkpoint();
-    stopping.serves({ depart: () => node.depart(), reload: () => node.reload() });
+    stopping.serves({ depart: () => node.depart(), reload: () => node.reload(), beforeStop: options.beforeStop });
     logger.named("server").info("Server started", { id, name: config.nodeName, address: rpc.address });
     return node;
   } catch (error) {
@@ -285,6 +285,7 @@ function describe(options: NodeOptions, parts: Parts): Described {
     members: () => server.members(),
     depart,
     leave: async () => {
+      await options.beforeStop?.("leave");
       await depart();
       stopping.begin("left");
     },

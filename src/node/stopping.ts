@@ -3,7 +3,7 @@ import { messageOf } from "../base/errors.ts";
 import type { Scope } from "../base/scope.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { Logger, Signals } from "../platform/index.ts";
-import type { StopReason } from "./options.ts";
+import type { NodeOptions, StopReason } from "./options.ts";
 
 /** Closes the node's scope once, and remembers why: on a signal, or when somebody asks for it. */
 export class Stopping {
@@ -94,7 +94,9 @@ export class Stopping {
     this.#signalled = true;
     const leaves = signal === "SIGINT" ? !config.skipLeaveOnInterrupt : config.leaveOnTerminate;
     this.#logger.info("Stopping on a signal", { signal, leaves });
-    const left = leaves ? this.#serving.depart() : Promise.resolve();
+    const { depart, beforeStop } = this.#serving;
+    const departIfConfigured = async (): Promise<void> => (leaves && this.#closing === undefined ? depart() : undefined);
+    const left = beforeStop === undefined ? departIfConfigured() : beforeStop("signal").then(departIfConfigured);
     left
       .catch((error: unknown) => {
         passBugs(error);
@@ -123,4 +125,5 @@ interface Serving {
   /** Takes this agent out of the cluster. */
   readonly depart: () => Promise<void>;
   readonly reload: () => Promise<void>;
+  readonly beforeStop?: NodeOptions["beforeStop"];
 }

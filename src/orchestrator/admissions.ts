@@ -5,7 +5,7 @@ import { type Admission, type Admitted, type ClusterRow, type NodeRole, type Nod
 import type { OrchestratorContext } from "../server/index.ts";
 import type { SwarmView } from "../state/index.ts";
 import { maxAdmissionsAtOnce, maxWaitingAdmissions } from "./limits.ts";
-import { LEAVES } from "./plan/index.ts";
+import { statusCodeOf } from "./plan/index.ts";
 
 type NewRow = Omit<NodeRow, "createIndex" | "modifyIndex" | "createdAt" | "updatedAt">;
 
@@ -177,9 +177,10 @@ function newNode({ platform }: OrchestratorContext, { agentId, agentName, addres
   };
 }
 
-/** One that was about to leave has changed its mind: it was stopped and started meanwhile. */
+/** Clears an announced leave or stop: the agent has restarted since. */
 function statusAgain({ status }: NodeRow): NodeRow["status"] {
-  return status.message === LEAVES ? { ...status, state: "unknown", message: "" } : status;
+  const code = statusCodeOf(status);
+  return code === "leaving" || code === "stopped" ? { state: "unknown", message: "", address: status.address } : status;
 }
 
 /** What the same agent was before it left. */

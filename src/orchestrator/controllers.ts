@@ -6,7 +6,7 @@ import type { Member, OrchestratorContext } from "../server/index.ts";
 import { maxPlanChanges, planRetryMs } from "./limits.ts";
 import { nextRunOf } from "./next-run.ts";
 import { NodeWatch } from "./node-watch.ts";
-import { type AgentView, type Networks, Planner, planNodes } from "./plan/index.ts";
+import { type AgentView, type Networks, NodePlanner, Planner } from "./plan/index.ts";
 import { Slices } from "./slices.ts";
 import { TaskIds } from "./task-ids.ts";
 import { Wake } from "./wake.ts";
@@ -31,18 +31,20 @@ export class Controllers {
     term.spawn("orchestrator", async (signal) => {
       signal.addEventListener("abort", wake.call);
       using nodes = new NodeWatch(this.#context, wake.call);
-      const planner = new Planner({ newId: () => this.#ids.next(), nextRun: nextRunOf, silentAgents: this.#context.silentServers });
+      const nodePlanner = new NodePlanner();
+      const silentAgents = (): ReadonlySet<string> => new Set([...this.#context.silentServers(), ...nodePlanner.absentAgents]);
+      const planner = new Planner({ newId: () => this.#ids.next(), nextRun: nextRunOf, silentAgents });
       while (!signal.aborted) {
         using _store = this.#context.onceChanged(wake.call);
         try {
-          await this.#round(planner, nodes, signal);
+          await this.#round(planner, nodePlanner, nodes, signal);
         } catch (error) {
           if (signal.aborted || !(error instanceof KvorumError)) throw error;
           logger.warn("Cannot write the plan; trying again", { error: messageOf(error) });
           await pause(platform.clock, planRetryMs, signal);
           wake.call();
         }
-        await wake.sleep(planner.due - platform.clock.wall());
+        await wake.sleep(Math.min(planner.due - platform.clock.wall(), nodePlanner.due - platform.clock.now()));
       }
     });
   }
@@ -54,14 +56,15 @@ export class Controllers {
   }
 
   /** Looks at the store, decides, and writes, until there is nothing left to do. */
-  async #round(planner: Planner, nodes: NodeWatch, signal: AbortSignal): Promise<void> {
+  async #round(planner: Planner, nodePlanner: NodePlanner, nodes: NodeWatch, signal: AbortSignal): Promise<void> {
     const { clock } = this.#context.platform;
     const slices = new Slices(clock);
     while (!signal.aborted) {
       const view = this.#context.view();
       await slices.through(planner.absorb(view));
       this.#planner = planner;
-      const changes: SwarmChange[] = [...planNodes(nodes.look(view), (id) => agentOf(nodes.members.get(id))), ...planner.networks()];
+      const findAgent = (id: string): AgentView | undefined => agentOf(nodes.members.get(id));
+      const changes: SwarmChange[] = [...nodePlanner.plan(nodes.look(view), { view, now: clock.now(), findAgent }), ...planner.networks()];
       const now = clock.wall();
       this.#ids.beginBatch();
       // Services are planned on what nodes and networks are by then, not on what they were.

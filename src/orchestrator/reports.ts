@@ -3,7 +3,7 @@ import type { NodeDescription, NodeReport, NodeRow, TaskReport, TaskRow, TaskSta
 import type { OrchestratorContext } from "../server/index.ts";
 import type { SwarmView } from "../state/index.ts";
 import { maxReportedStatuses, maxReportTries, maxWaitingReports } from "./limits.ts";
-import { LEAVES, rank, withoutTimes } from "./plan/index.ts";
+import { buildStatus, rank, statusCodeOf, withoutTimes } from "./plan/index.ts";
 
 interface Outcome {
   /** `false`: the cluster has no such node (any more). */
@@ -86,10 +86,10 @@ export class Reports {
       const node = view.nodes.get(waiting.report.nodeId);
       if (node === undefined) return [];
       const description = mergeDescription(node.description, waiting.report.description);
-      const { tunnelKey = node.tunnelKey, issuer = node.issuer, leaving = false } = waiting.report;
-      if (waiting.report.description === undefined && tunnelKey === node.tunnelKey && issuer === node.issuer && !leaving) return [];
+      const { tunnelKey = node.tunnelKey, issuer = node.issuer, leaving = false, stopping = false } = waiting.report;
+      if (waiting.report.description === undefined && tunnelKey === node.tunnelKey && issuer === node.issuer && !leaving && !stopping) return [];
       const keys = { ...(tunnelKey === undefined ? {} : { tunnelKey }), ...(issuer === undefined ? {} : { issuer }) };
-      return [{ waiting, node: { ...node, description, status: statusOf({ ...node, description }, leaving), ...keys } }];
+      return [{ waiting, node: { ...node, description, status: statusOf({ ...node, description }, waiting.report), ...keys } }];
     });
     if (described.length === 0) return [];
     const changes = described.map(({ node }) => ({ table: "nodes", seen: node.modifyIndex, put: withoutTimes(node) }) as const);
@@ -110,9 +110,11 @@ function mergeDescription(stored: NodeDescription | undefined, reported: NodeDes
 }
 
 /** A node that tells what it is can take tasks at once: so nobody who reads its name finds its state unknown. */
-function statusOf({ description, status }: Pick<NodeRow, "description" | "status">, leaving: boolean): NodeRow["status"] {
-  if (leaving) return { ...status, state: "disconnected", message: LEAVES };
-  return status.state === "unknown" && description !== undefined ? { ...status, state: "ready", message: "" } : status;
+function statusOf({ description, status }: Pick<NodeRow, "description" | "status">, report: NodeReport): NodeRow["status"] {
+  if (report.leaving === true) return buildStatus("leaving", status.address);
+  if (report.stopping === true && status.state === "ready") return buildStatus("stopped", status.address);
+  const isNew = status.state === "unknown" && statusCodeOf(status) !== "stopped";
+  return isNew && description !== undefined ? { state: "ready", message: "", address: status.address } : status;
 }
 
 /** The observed state of a task never goes back, and only the node it is on can tell it. */

@@ -29,6 +29,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   // Cluster
 
   // Nodes
+  "nodes/status.code": [2, "keep"],
   "nodes/description.MissingCapabilities": [2, "keep"],
   "nodes/description.EngineOutage": [2, "keep"],
 

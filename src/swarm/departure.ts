@@ -1,11 +1,12 @@
 import { passBugs } from "../base/assert.ts";
 import { messageOf } from "../base/errors.ts";
 import type { RunningClient, RunningNode } from "../node/index.ts";
-import type { Logger } from "../platform/index.ts";
+import { type Clock, type Logger, pause } from "../platform/index.ts";
 import { giveBackToken } from "./access-token.ts";
-import { HAND_OVER_MS } from "./limits.ts";
+import { HAND_OVER_MS, STOP_ANNOUNCEMENT_MS } from "./limits.ts";
 import type { Membership } from "./membership.ts";
 import type { NodeAdmission } from "./node-admission.ts";
+import { report } from "./node-calls.ts";
 import type { NodeTasks } from "./node-tasks.ts";
 
 export interface Leaver {
@@ -26,6 +27,25 @@ export async function handOver({ agent, admission, tasks, logger }: Leaver): Pro
     passBugs(error);
     logger.warn("Leaving before others have taken over the tasks of this node", { error: messageOf(error) });
   }
+}
+
+/** Tells the leader that the agent is stopping. Gives up after a short time, and does not reject. */
+export async function announceStop({ agent, admission, tasks, logger }: Leaver, clock: Clock, isPermanent: boolean): Promise<void> {
+  const nodeId = admission.admitted?.nodeId;
+  // Without a data directory the next agent is a different node, so there is nothing to keep.
+  if (nodeId === undefined || (!isPermanent && agent.config.dataDir === "")) return;
+  const done = new AbortController();
+  const announce = async (): Promise<void> => {
+    try {
+      if ((await tasks?.isIdle()) === false) await report(agent.ownBackend, { nodeId, leaving: isPermanent, stopping: !isPermanent, statuses: [] });
+    } catch (error) {
+      passBugs(error);
+      logger.warn("Failed to announce the stop to the leader", { error: messageOf(error) });
+    } finally {
+      done.abort();
+    }
+  };
+  await Promise.race([announce(), pause(clock, STOP_ANNOUNCEMENT_MS, done.signal)]);
 }
 
 /** The access token of a node ends with it. */

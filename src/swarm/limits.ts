@@ -36,3 +36,5 @@ export const CONTAINER_ANSWERS = 100;
 export const HAND_OVER_MS = 10_000;
 /** And how often it looks. */
 export const HAND_OVER_LOOK_MS = 20;
+/** How long a stopping agent waits for the leader to record the stop. There may be no leader. */
+export const STOP_ANNOUNCEMENT_MS = 3_000;

@@ -38,6 +38,11 @@ export class NodeTasks implements AsyncDisposable {
     await (await this.#runner)?.described;
   }
 
+  /** Reports whether no task runs here or is about to. */
+  async isIdle(): Promise<boolean> {
+    return (await this.#runner)?.isIdle() ?? true;
+  }
+
   /** Has others take over what runs here. Rejects when nobody hears it. */
   async handOver(): Promise<void> {
     await (await this.#runner)?.handOver();

@@ -51,13 +51,14 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
         ? readLogs(swarmPort(member, token), request, { signal, clock: options.platform.clock })
         : undefined,
   };
+  const beforeStop = async (cause: "signal" | "leave"): Promise<void> => member?.announceStop(cause);
   const scope = new Scope();
   // The engine asks for its networks when it starts, whether there is a cluster by then or not.
   const overlay = await overlayHere(scope, { platform, environment, dataDir, engine: host });
   const locked = encryption?.locked === true;
   const state = locked ? "locked" : ((await file.read()) ?? "configured");
   const id = locked ? ((await platform.files.read(join(dataDir, "node-id")))?.toString("utf8").trim() ?? "") : "";
-  const inner = await InnerAgent.start({ ...options, platform, encryption, swarm }, state, id).catch(async (error: unknown) => {
+  const inner = await InnerAgent.start({ ...options, platform, encryption, swarm, beforeStop }, state, id).catch(async (error: unknown) => {
     await scope[Symbol.asyncDispose]();
     throw error;
   });

@@ -14,7 +14,7 @@ import { Traffic } from "../traffic/index.ts";
 import { type ManagerAddresses, managerAddresses, split } from "./addresses.ts";
 import { endAutolock, followUnlockKey } from "./autolock.ts";
 import { Credentials } from "./credentials.ts";
-import { giveBackAccess, handOver } from "./departure.ts";
+import { announceStop, giveBackAccess, handOver } from "./departure.ts";
 import { gatherLogs } from "./gather-logs.ts";
 import { renewedIdentity } from "./identity.ts";
 import type { Change, InnerAgent } from "./inner-agent.ts";
@@ -163,6 +163,14 @@ export class SwarmNode implements AsyncDisposable {
     const { file, encryption } = this.#parts;
     await file.forget();
     if (encryption?.locked === true) await encryption.forget();
+  }
+
+  /** Tells the leader to keep this node's tasks (signal) or to replace them (leave). */
+  async announceStop(cause: "signal" | "leave"): Promise<void> {
+    // A role change or `swarm leave` restarts the agent, and takes care of the tasks itself.
+    if (this.#parts.inner.changing) return;
+    const leaver = { agent: this.agent, admission: this.#admission, tasks: this.#tasks, logger: this.#logger };
+    await announceStop(leaver, this.clock, cause === "leave");
   }
 
   /** Ends all tasks of this node, and takes away what is left of them. */

@@ -45,6 +45,8 @@ export interface AgentEnvironment {
 export interface TaskRunner {
   /** Resolves when the cluster knows what this node is and what it has. */
   readonly described: Promise<void>;
+  /** Reports whether no task runs here or is about to. */
+  isIdle(): boolean;
   /** Tells the cluster that this node leaves, and waits until its tasks have been moved; after ten seconds no longer. Rejects when nobody hears it. */
   handOver(): Promise<void>;
   /** Ends all tasks of this node, takes away what is left of them, and begins no other. */
@@ -121,6 +123,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
   const { clock } = platform;
   return {
     described,
+    isIdle: () => runner.idle,
     async handOver() {
       const until = clock.now() + HAND_OVER_MS;
       await report(backend, { nodeId, leaving: true, statuses: [] });

@@ -119,7 +119,7 @@ describe("a node", () => {
     for (const name of ["n1", "n2"]) swarm.addNode(name);
     swarm.addService("web", { Mode: { Replicated: { Replicas: 4 } }, UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: "start-first" } });
     await swarm.run(2_000);
-    swarm.sight("n1", "leaving");
+    await new Reports(swarm.context).take({ nodeId: "n1", leaving: true, statuses: [] });
     let least = 4;
     await swarm.run(5_000, () => {
       least = Math.min(least, swarm.running("web").length);
@@ -177,6 +177,7 @@ describe("a node", () => {
     await using swarm = await withNodes(["n1", "n2"]);
     swarm.addService("web", { Mode: replicas(2) });
     await swarm.run(1_000);
+    await new Reports(swarm.context).take({ nodeId: "n1", leaving: true, statuses: [] });
     swarm.sight("n1", "leaving");
     await swarm.run(600);
     assert.deepEqual(swarm.running("web"), ["1@n2", "2@n2"]);

@@ -1,3 +1,4 @@
+import { formatDuration } from "../../base/duration.ts";
 import { BadRequestError } from "../../base/errors.ts";
 import type { JsonObject } from "../../base/json.ts";
 import { pause, TransportError } from "../../client/index.ts";
@@ -7,7 +8,7 @@ import type { DockerCall, DockerCommand } from "./command.ts";
 import type { EngineApi, EngineQuestion } from "./engine-api.ts";
 import type { DockerFlag } from "./flags.ts";
 import { at, listIn, numberIn, objectIn, textIn } from "./json.ts";
-import { edited } from "./spec/edit.ts";
+import { edited, editedPairs } from "./spec/edit.ts";
 import { nanoseconds } from "./spec/policies.ts";
 
 /** How often an agent that is becoming something else is asked whether it is there again, and how long. */
@@ -26,6 +27,7 @@ const SETTINGS: readonly DockerFlag[] = [
   { name: "cert-expiry", kind: "duration", help: "Validity period for node certificates (ns|us|ms|s|m|h) (default 2160h0m0s)" },
   { name: "dispatcher-heartbeat", kind: "duration", help: "Dispatcher heartbeat period (ns|us|ms|s|m|h) (default 5s)" },
   { name: "max-snapshots", kind: "uint", help: "Number of additional Raft snapshots to retain" },
+  { name: "restart-grace", kind: "duration", help: "How long a node keeps its tasks after its agent is stopped (ns|us|ms|s|m|h) (default 30s)" },
   { name: "snapshot-interval", kind: "uint", help: "Number of log entries between Raft snapshots (default 10000)" },
   { name: "task-history-limit", kind: "int", help: "Task history retention limit (default 5)" },
 ];
@@ -233,7 +235,10 @@ function withSettings(spec: JsonObject, flags: Flags): JsonObject {
     ["Raft.SnapshotInterval", flags.has("snapshot-interval") ? Number(flags.big("snapshot-interval")) : undefined],
     ["Orchestration.TaskHistoryRetentionLimit", flags.has("task-history-limit") ? flags.int("task-history-limit", 5) : undefined],
   ];
-  return given.reduce((all, [path, value]) => (value === undefined ? all : edited(all, path, value)), spec);
+  const grace = flags.big("restart-grace");
+  const labels = grace === undefined ? {} : { "kvorum.restart-grace": formatDuration(grace) };
+  const labelled = editedPairs(spec, "Labels", { add: labels, remove: [] });
+  return given.reduce((all, [path, value]) => (value === undefined ? all : edited(all, path, value)), labelled);
 }
 
 async function update({ api }: DockerCall, swarm: JsonObject, spec: JsonObject, query: Readonly<Record<string, string>>): Promise<void> {

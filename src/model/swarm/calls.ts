@@ -87,6 +87,8 @@ export interface NodeReport {
   readonly issuer?: string | undefined;
   /** It is about to leave the cluster, and goes on with its tasks until others have taken them over. */
   readonly leaving?: boolean | undefined;
+  /** The agent is about to stop, and its tasks keep running. Older leaders ignore this. */
+  readonly stopping?: boolean | undefined;
   readonly statuses: readonly { readonly taskId: string; readonly status: TaskStatus }[];
 }
 

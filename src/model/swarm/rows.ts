@@ -46,6 +46,11 @@ export function agentAuthorityOf({ authority, agentAuthority }: ClusterRow): Clu
 
 export type NodeRole = "worker" | "manager";
 export type NodeState = "unknown" | "down" | "ready" | "disconnected";
+/**
+ * `leaving`: the node is handing over its tasks. `left`: it is no member any more. `stopped`: its
+ * agent was stopped in an orderly way and is expected back.
+ */
+export type NodeStatusCode = "leaving" | "left" | "stopped";
 
 export interface NodeRow extends Row {
   readonly spec: NodeSpec;
@@ -64,7 +69,7 @@ export interface NodeRow extends Row {
   readonly issuer?: string;
   /** What the agent says of itself; `undefined` until it has. */
   readonly description: NodeDescription | undefined;
-  readonly status: { readonly state: NodeState; readonly message: string; readonly address: string };
+  readonly status: { readonly state: NodeState; readonly message: string; readonly address: string; readonly code?: NodeStatusCode };
 }
 
 /** A feature of a node that tasks can depend on. */

@@ -1,5 +1,7 @@
 import type { SwarmSpec } from "../../model/index.ts";
+import { RESTART_GRACE_LABEL } from "../plan/index.ts";
 import { badRequest, invalid, refusal } from "./fault.ts";
+import { checkDuration } from "./services/labels.ts";
 import type { swarmSpec } from "./shapes/objects.ts";
 import type { Read } from "./shapes/shape.ts";
 
@@ -46,9 +48,12 @@ export function completeSpec(given: Given): SwarmSpec {
   return spec;
 }
 
-function check({ CAConfig, Dispatcher }: SwarmSpec, { CAConfig: asked }: Given): void {
+function check({ CAConfig, Dispatcher, Labels }: SwarmSpec, { CAConfig: asked }: Given): void {
   if ((CAConfig.NodeCertExpiry ?? 0) < MIN_EXPIRY_NS) throw invalid("minimum certificate expiry time is: 1h0m0s");
   if ((Dispatcher.HeartbeatPeriod ?? 0) < 0) throw invalid("heartbeat time period cannot be a negative duration");
+  const grace = Labels[RESTART_GRACE_LABEL];
+  const problem = grace === undefined ? "" : checkDuration(grace.trim());
+  if (problem !== "") throw badRequest(`invalid value "${grace}" of label ${RESTART_GRACE_LABEL}: ${problem}`);
   const { ExternalCAs = [], SigningCACert = "", SigningCAKey = "" } = asked;
   if (ExternalCAs.length > 0) throw refusal("Unimplemented", "certificates of nodes are issued by the swarm itself: an external CA cannot be used");
   if (SigningCACert !== "" || SigningCAKey !== "")

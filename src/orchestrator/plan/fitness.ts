@@ -1,7 +1,7 @@
 import { CAPABILITY_TITLES, driverCapability, isOnLostEngine, type NodeRow, type ServiceRow, type TaskReasonBy, type TaskRow } from "../../model/index.ts";
 import { constraintTest, type NodeTest } from "./constraint-match.ts";
-import { hasLeft } from "./left.ts";
 import { type Host, isPlaced, type NodeLoads } from "./node-loads.ts";
+import { hasLeft } from "./node-status.ts";
 import { hasEnough, withoutResources } from "./shrunk.ts";
 import { isWanted, mayHaveStarted } from "./states.ts";
 

@@ -19,6 +19,9 @@ export const REBALANCE_LABEL = "kvorum.rebalance";
 /** `cache`: the service's local volumes are disposable and do not bind its slots to nodes. */
 export const VOLUMES_LABEL = "kvorum.volumes";
 
+/** A label of the cluster: how long a node keeps its tasks after its agent is stopped, e.g. `2m`. */
+export const RESTART_GRACE_LABEL = "kvorum.restart-grace";
+
 /** The word that a label has, however it was written; `undefined`: there is no such label. */
 export function wordIn({ Labels }: Pick<ServiceSpec, "Labels">, label: string): string | undefined {
   return Labels[label]?.trim().toLowerCase();

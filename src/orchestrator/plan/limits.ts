@@ -48,3 +48,8 @@ export const maxExplainedTasks = 200;
 export const nodesPerMove = 10;
 /** Moves that a plan of rebalancing shows. */
 export const maxPreviewedMoves = 1_000;
+/** How long a node keeps its tasks after an orderly stop of its agent: enough for an upgrade. */
+export const DEFAULT_RESTART_GRACE_MS = 30_000;
+/** Swarm's default heartbeat period, and the number of periods after which a node is down. */
+export const DEFAULT_HEARTBEAT_MS = 5_000;
+export const MISSED_HEARTBEATS = 3;

@@ -1,6 +1,11 @@
-import type { NodeRow, SwarmChange } from "../../model/index.ts";
+import { DurationError, parseDurationMs } from "../../base/duration.ts";
+import type { NodeRow, SwarmChange, SwarmSpec } from "../../model/index.ts";
+import type { SwarmView } from "../../state/index.ts";
 import { withoutTimes } from "./draft.ts";
-import { hasLeft, LEAVES, LEFT } from "./left.ts";
+import { RESTART_GRACE_LABEL } from "./labels.ts";
+import { DEFAULT_HEARTBEAT_MS, DEFAULT_RESTART_GRACE_MS, MISSED_HEARTBEATS } from "./limits.ts";
+import { buildStatus, hasLeft, statusCodeOf } from "./node-status.ts";
+import { hasEnded, nanosToMs } from "./states.ts";
 
 /** An agent as gossip knows it. */
 export interface AgentView {
@@ -10,33 +15,125 @@ export interface AgentView {
   readonly status: "alive" | "leaving" | "failed" | "left";
 }
 
-/** Sets the state of each node to what gossip says of its agent. Nodes that have left stay in the list until somebody removes them, or they join again. */
-export function planNodes(nodes: readonly NodeRow[], agentOf: (agentId: string) => AgentView | undefined): readonly SwarmChange[] {
-  const changes: SwarmChange[] = [];
-  for (const node of nodes) {
-    const agent = agentOf(node.agentId);
-    if (agent !== undefined && isChangingRole(node, agent)) continue;
-    const status = statusOf(node, agent);
-    if (status.state === node.status.state && status.address === node.status.address && status.message === node.status.message) continue;
-    changes.push({ table: "nodes", seen: node.modifyIndex, put: { ...withoutTimes(node), status } });
-  }
-  return changes;
+/** An agent that is absent, or about to be, while its node is not considered down yet. */
+interface Absence {
+  readonly agentId: string;
+  /** When this leader noticed it, by the monotonic clock. A new leader starts over. */
+  readonly since: number;
+  /** Whether the agent was stopped in an orderly way. */
+  isPlanned: boolean;
+  /** Whether gossip has reported it absent, so that being alive means that it has returned. */
+  isConfirmed: boolean;
 }
 
-/** An agent that is to have another role says goodbye in the old one, and is back a moment later: it stays the node that it is, with its tasks. */
-function isChangingRole({ spec, observedRole, status: { message } }: NodeRow, { status }: AgentView): boolean {
-  return message !== LEAVES && status !== "alive" && status !== "failed" && observedRole !== undefined && observedRole !== spec.Role;
+interface NodeContext {
+  readonly view: SwarmView;
+  /** Monotonic time in milliseconds. */
+  readonly now: number;
+  findAgent(agentId: string): AgentView | undefined;
+}
+
+/**
+ * Derives the status of nodes from gossip. An absent agent's node stays up for the restart grace
+ * period if the agent was stopped in an orderly way, and otherwise for as long as the cluster's
+ * heartbeat period allows. Nodes that have left stay listed until they are removed or join again.
+ */
+export class NodePlanner {
+  readonly #absences = new Map<string, Absence>();
+  #due = Number.POSITIVE_INFINITY;
+
+  /** When `plan` must be called again although nothing has changed, by the monotonic clock. */
+  get due(): number {
+    return this.#due;
+  }
+
+  /** Agents that are absent while their nodes may still be listed as ready. */
+  get absentAgents(): readonly string[] {
+    return [...this.#absences.values()].map(({ agentId }) => agentId);
+  }
+
+  /** Returns the status changes of the `changed` nodes and of nodes with an absent agent. */
+  plan(changed: readonly NodeRow[], context: NodeContext): readonly SwarmChange[] {
+    const nodes = new Map(changed.map((node) => [node.id, node]));
+    for (const id of this.#absences.keys()) {
+      const node = context.view.nodes.get(id);
+      if (node === undefined) this.#absences.delete(id);
+      else nodes.set(id, node);
+    }
+    this.#due = Number.POSITIVE_INFINITY;
+    const changes: SwarmChange[] = [];
+    for (const node of nodes.values()) {
+      const agent = context.findAgent(node.agentId);
+      if (agent !== undefined && isChangingRole(node, agent)) continue;
+      const status = this.#statusWhileWaiting(node, agent, context) ?? statusOf(node, agent);
+      if (status.state === node.status.state && status.address === node.status.address && status.message === node.status.message) continue;
+      changes.push({ table: "nodes", seen: node.modifyIndex, put: { ...withoutTimes(node), status } });
+    }
+    return changes;
+  }
+
+  /** Returns the status of a node whose agent is expected back, or `undefined` for other nodes. */
+  #statusWhileWaiting(node: NodeRow, agent: AgentView | undefined, { view, now }: NodeContext): NodeRow["status"] | undefined {
+    const { state, address } = node.status;
+    const isAlive = agent?.status === "alive";
+    const isStopped = statusCodeOf(node.status) === "stopped";
+    if (state === "down" || state === "disconnected" || (isAlive && !isStopped)) {
+      this.#absences.delete(node.id);
+      return undefined;
+    }
+    const absence = this.#absences.get(node.id) ?? { agentId: node.agentId, since: now, isPlanned: false, isConfirmed: false };
+    this.#absences.set(node.id, absence);
+    if (isAlive && absence.isConfirmed) return undefined;
+    absence.isConfirmed ||= !isAlive;
+    // Agents of earlier versions do not announce a stop, but workers leave the gossip pool.
+    absence.isPlanned ||= isStopped || agent?.status === "leaving" || agent?.status === "left";
+    const until = absence.since + waitMsFor(node, absence, view);
+    if (until <= now) return undefined;
+    this.#due = Math.min(this.#due, until);
+    return absence.isPlanned ? buildStatus("stopped", address) : node.status;
+  }
+}
+
+function waitMsFor(node: NodeRow, { isPlanned }: Absence, view: SwarmView): number {
+  const spec = view.cluster?.spec;
+  if (!isPlanned) return heartbeatToleranceMs(spec);
+  if (view.tasksOfNode(node.id).every(hasEnded)) return 0;
+  return Math.max(restartGraceMs(spec), heartbeatToleranceMs(spec));
+}
+
+/** Returns how long to wait after gossip reports a failure. Gossip covers the default period. */
+function heartbeatToleranceMs(spec: SwarmSpec | undefined): number {
+  const periodMs = nanosToMs(spec?.Dispatcher.HeartbeatPeriod ?? 0);
+  return MISSED_HEARTBEATS * Math.max(0, periodMs - DEFAULT_HEARTBEAT_MS);
+}
+
+function restartGraceMs(spec: SwarmSpec | undefined): number {
+  const text = spec?.Labels[RESTART_GRACE_LABEL];
+  if (text === undefined) return DEFAULT_RESTART_GRACE_MS;
+  try {
+    return parseDurationMs(text.trim());
+  } catch (error) {
+    // Earlier versions stored the label without validating it.
+    if (error instanceof DurationError) return DEFAULT_RESTART_GRACE_MS;
+    throw error;
+  }
+}
+
+/** An agent that changes its role leaves the pool and rejoins as the same node, with its tasks. */
+function isChangingRole({ spec, observedRole, status }: NodeRow, agent: AgentView): boolean {
+  const hasLeftPool = agent.status === "leaving" || agent.status === "left";
+  return hasLeftPool && statusCodeOf(status) !== "leaving" && observedRole !== undefined && observedRole !== spec.Role;
 }
 
 function statusOf(node: NodeRow, agent: AgentView | undefined): NodeRow["status"] {
   const { description, status } = node;
   const address = agent?.address ?? status.address;
-  // gossip forgets who has left after some days
-  if (agent?.status === "left" || (agent === undefined && hasLeft(node))) return { state: "down", message: LEFT, address };
+  // Gossip forgets members that have left after some days.
+  if (agent?.status === "left" || (agent === undefined && hasLeft(node))) return buildStatus("left", address);
   if (agent === undefined || agent.status === "failed") return { state: "down", message: "heartbeat failure", address };
   if (agent.status === "leaving") return { state: "disconnected", message: "the node is leaving the cluster", address };
-  // It stays so until the agent has left, or is started anew and takes its place again.
-  if (status.message === LEAVES) return { state: "disconnected", message: LEAVES, address };
-  // Without a description nobody knows what would fit on it.
-  return description === undefined ? { state: "unknown", message: "", address } : { state: "ready", message: "", address };
+  // This lasts until the agent has left, or restarts and is admitted again.
+  if (statusCodeOf(status) === "leaving") return buildStatus("leaving", address);
+  // The scheduler needs a description to know what fits on the node.
+  return { state: description === undefined ? "unknown" : "ready", message: "", address };
 }

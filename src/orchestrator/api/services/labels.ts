@@ -30,11 +30,11 @@ const CHECKS: Readonly<Record<string, Check>> = {
   [REBALANCE_LABEL]: oneOf("auto", "off"),
   [VOLUMES_LABEL]: oneOf("data", "cache"),
   [CANARY_LABEL]: (value) => (/^\s*\d+\s*$/.test(value) ? "" : "it is a number of tasks"),
-  [UPDATE_DEADLINE_LABEL]: duration,
+  [UPDATE_DEADLINE_LABEL]: checkDuration,
   [SCHEDULE_LABEL]: schedule,
   [TIME_ZONE_LABEL]: (_, labels) => schedule(labels[SCHEDULE_LABEL] ?? "@daily", labels),
   [OVERLAP_LABEL]: oneOf("forbid", "allow", "replace"),
-  "kvorum.publish.drain": duration,
+  "kvorum.publish.drain": checkDuration,
   "kvorum.publish.proxy-protocol": oneOf("v1", "v2"),
   "kvorum.publish.local": oneOf("true", "false"),
 };
@@ -59,10 +59,10 @@ export function checkLabels(spec: ServiceSpec, before: Labels = {}): readonly st
   return warnings;
 }
 
-function duration(value: string): string {
+/** Returns why a label value is not a valid duration, or an empty string. */
+export function checkDuration(value: string): string {
   try {
-    parseDurationMs(value);
-    return "";
+    return parseDurationMs(value) < 0 ? "it must not be negative" : "";
   } catch (error) {
     if (error instanceof DurationError) return "it is a duration, such as 30s or 5m";
     throw error;

@@ -1,0 +1,32 @@
+import type { NodeRow, NodeState, NodeStatusCode } from "../../model/index.ts";
+
+type Status = NodeRow["status"];
+
+const STATUSES: Readonly<Record<NodeStatusCode, { readonly state: NodeState; readonly message: string }>> = {
+  left: { state: "down", message: "the node has left the cluster" },
+  leaving: { state: "disconnected", message: "the node leaves the cluster as soon as its tasks run elsewhere" },
+  stopped: { state: "unknown", message: "the agent was stopped; its tasks are kept during the restart grace period" },
+};
+
+/** Earlier versions stored only these messages. The keys are part of the data format. */
+const LEGACY_MESSAGES: ReadonlyMap<string, NodeStatusCode> = new Map([
+  ["the node has left the cluster", "left"],
+  ["the node leaves the cluster as soon as its tasks run elsewhere", "leaving"],
+]);
+
+/** Builds the node status for a code. */
+export function buildStatus(code: NodeStatusCode, address: string): Status {
+  return { ...STATUSES[code], address, code };
+}
+
+/** Returns the code of a node status, including one that an earlier version wrote. */
+export function statusCodeOf({ state, code, message }: Status): NodeStatusCode | undefined {
+  // A leader of an earlier version can change the state and leave an outdated code behind.
+  if (code !== undefined && STATUSES[code].state === state) return code;
+  return LEGACY_MESSAGES.get(message);
+}
+
+/** Reports whether a node has left the cluster, as opposed to having failed. */
+export function hasLeft({ status }: NodeRow): boolean {
+  return statusCodeOf(status) === "left";
+}

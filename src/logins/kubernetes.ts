@@ -1,8 +1,10 @@
 import { KvorumError } from "../base/errors.ts";
 import { isJsonObject, type JsonValue, writeJson } from "../base/json.ts";
 import { field, struct, text } from "../filter/index.ts";
-import { askJson } from "./ask.ts";
-import { type AuthMethod, denied, textAt } from "./method.ts";
+import type { WebClient } from "../platform/index.ts";
+import { fetchJson } from "./fetch-json.ts";
+import { type AuthMethod, denied } from "./method.ts";
+import { decodeCaCert, decodeSettings, decodeString } from "./settings.ts";
 
 interface ServiceAccount {
   readonly namespace: string;
@@ -14,32 +16,36 @@ const part = <K extends keyof ServiceAccount>(name: K) => field((account: Servic
 const NAMES = ["serviceaccount.namespace", "serviceaccount.name", "serviceaccount.uid"];
 const USER = /^system:serviceaccount:([^:]+):([^:]+)$/;
 
-/** Service accounts of a Kubernetes cluster, which is asked about their tokens. */
-export const kubernetesMethod: AuthMethod<ServiceAccount> = {
-  kind: struct({ serviceaccount: struct({ namespace: part("namespace"), name: part("name"), uid: part("uid") }) }),
-  check(config) {
-    for (const name of ["Host", "CACert", "ServiceAccountJWT"]) {
-      if (textAt(config, name) === "") throw new KvorumError("internal", `Config.${name} is required`);
-    }
-  },
-  async authenticate(config, bearerToken) {
-    const body = writeJson({ apiVersion: "authentication.k8s.io/v1", kind: "TokenReview", spec: { token: bearerToken } });
-    const review = await askJson({
-      url: `${textAt(config, "Host").replace(/\/$/, "")}/apis/authentication.k8s.io/v1/tokenreviews`,
-      authority: textAt(config, "CACert"),
-      bearer: textAt(config, "ServiceAccountJWT"),
-      body,
-    });
-    const status = at(review, "status");
-    const user = at(status, "user");
-    const [, namespace, name] = USER.exec(String(at(user, "username"))) ?? [];
-    if (at(status, "authenticated") !== true || namespace === undefined || name === undefined)
-      throw denied("lookup failed: the cluster does not know this service account");
-    return { namespace, name, uid: String(at(user, "uid") ?? "") };
-  },
-  variables: () => NAMES,
-  valuesOf: ({ namespace, name, uid }) => ({ "serviceaccount.namespace": namespace, "serviceaccount.name": name, "serviceaccount.uid": uid }),
-};
+const SCHEMA = { Host: decodeString, CACert: decodeCaCert, ServiceAccountJWT: decodeString };
+
+/** Creates the `kubernetes` auth method, which verifies tokens with the TokenReview API. */
+export function createKubernetesMethod(web: WebClient | undefined): AuthMethod<ServiceAccount> {
+  return {
+    kind: struct({ serviceaccount: struct({ namespace: part("namespace"), name: part("name"), uid: part("uid") }) }),
+    check(config) {
+      for (const [name, value] of Object.entries(decodeSettings(SCHEMA, config))) {
+        if (value === "") throw new KvorumError("internal", `Config.${name} is required`);
+      }
+    },
+    async authenticate(config, bearerToken) {
+      const settings = decodeSettings(SCHEMA, config);
+      const review = await fetchJson(web, {
+        url: `${settings.Host.replace(/\/$/, "")}/apis/authentication.k8s.io/v1/tokenreviews`,
+        caCert: settings.CACert,
+        bearerToken: settings.ServiceAccountJWT.trim(),
+        body: writeJson({ apiVersion: "authentication.k8s.io/v1", kind: "TokenReview", spec: { token: bearerToken } }),
+      });
+      const status = at(review, "status");
+      const user = at(status, "user");
+      const [, namespace, name] = USER.exec(String(at(user, "username"))) ?? [];
+      if (at(status, "authenticated") !== true || namespace === undefined || name === undefined)
+        throw denied("lookup failed: the cluster does not know this service account");
+      return { namespace, name, uid: String(at(user, "uid") ?? "") };
+    },
+    variables: () => NAMES,
+    valuesOf: ({ namespace, name, uid }) => ({ "serviceaccount.namespace": namespace, "serviceaccount.name": name, "serviceaccount.uid": uid }),
+  };
+}
 
 function at(value: JsonValue | undefined, name: string): JsonValue | undefined {
   return value !== undefined && isJsonObject(value) ? value[name] : undefined;

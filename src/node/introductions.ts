@@ -22,7 +22,8 @@ export class Introductions {
     const logins = authMethods(clock);
     const method = { type: "jwt", config: authorization.method };
     try {
-      await logins.check(method);
+      // A key server that is down must not prevent the agent from starting.
+      await logins.check(method, { offline: true });
       for (const assertion of authorization.claimAssertions) logins.checkSelector(method, assertion.replace(/\$\{\s*(node|segment)\s*\}/g, "x"));
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;

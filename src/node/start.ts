@@ -136,7 +136,7 @@ function serve(
     spoolFolder: config.dataDir || tmpdir(),
     expect: config.bootstrapExpect,
     orchestrator,
-    logins: authMethods(platform.clock),
+    logins: authMethods(platform.clock, platform.web),
     ...(pools === undefined || far === undefined
       ? {}
       : { members: new PoolAgents(pools, datacenter, platform.clock), datacenters: far, pools: serverPools(pools, far, datacenter) }),

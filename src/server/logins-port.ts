@@ -22,8 +22,8 @@ type MethodSettings = Pick<AclAuthMethodRow, "type" | "config">;
 
 /** The auth methods, which look at keys, ask clusters and read certificates. All throw `KvorumError` with Consul's texts. */
 export interface LoginsPort {
-  /** Whether the settings of a method can work. */
-  check(method: MethodSettings): void | Promise<void>;
+  /** Validates the settings of a method. With `offline`, contacts no key server. */
+  check(method: MethodSettings, options?: { readonly offline: boolean }): void | Promise<void>;
   checkSelector(method: MethodSettings, selector: string): void;
   /** The names that a binding of the method may use, each with some value. */
   variables(method: AclAuthMethodRow): Readonly<Record<string, string>>;

@@ -4,7 +4,8 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { after, before, describe, it } from "node:test";
-import { kubernetesMethod } from "../../src/logins/kubernetes.ts";
+import { createKubernetesMethod } from "../../src/logins/kubernetes.ts";
+import { RealWebClient } from "../../src/platform/web-client.ts";
 import { AUTHORITY, PAST_CERT, SERVER_CERT, SERVER_KEY } from "../support/tls.ts";
 
 const REVIEWS: Readonly<Record<string, object>> = {
@@ -23,7 +24,10 @@ describe("logging in by a Kubernetes service account", () => {
   before(() => once(server.listen(0, "127.0.0.1"), "listening"));
   after(() => server.close());
   const login = (token: string, CACert = AUTHORITY): Promise<unknown> =>
-    kubernetesMethod.authenticate({ Host: `https://127.0.0.1:${(server.address() as AddressInfo).port}`, CACert, ServiceAccountJWT: "reviewer" }, token);
+    createKubernetesMethod(new RealWebClient()).authenticate(
+      { Host: `https://127.0.0.1:${(server.address() as AddressInfo).port}`, CACert, ServiceAccountJWT: "reviewer" },
+      token,
+    );
 
   it("takes the account from the cluster's review of the token", async () => {
     assert.deepEqual(await login("pod"), { namespace: "shop", name: "web", uid: "u1" });

@@ -4,7 +4,7 @@ import { refuse } from "./write.ts";
 
 const IDENTITY_NAME = /^[a-z0-9]([a-z0-9\-_]*[a-z0-9])?$/;
 const MAX_IDENTITY_NAME = 256;
-const isName = (name: string): boolean => name.length <= MAX_IDENTITY_NAME && IDENTITY_NAME.test(name);
+export const isValidIdentityName = (name: string): boolean => name.length <= MAX_IDENTITY_NAME && IDENTITY_NAME.test(name);
 
 /** What a token or role shall grant, with names turned into ids. `on`: what it stands on, for messages. Throws `internal` with Consul's texts. */
 export function checkGrants(state: StateStore, input: GrantsInput, on: "token" | "role", isLocal: boolean): Grants {
@@ -12,14 +12,14 @@ export function checkGrants(state: StateStore, input: GrantsInput, on: "token" |
   for (const { serviceName, datacenters } of input.serviceIdentities) {
     if (serviceName === "") refuse(`Service identity is missing the service name field on this ${on}`);
     if (isLocal && datacenters.length > 0) refuse(`Service identity ${JSON.stringify(serviceName)} cannot specify a list of datacenters on a local token`);
-    if (!isName(serviceName)) {
+    if (!isValidIdentityName(serviceName)) {
       refuse(`Service identity ${JSON.stringify(serviceName)} has an invalid name. Only alphanumeric characters, '-' and '_' are allowed`);
     }
   }
   for (const { nodeName, datacenter } of input.nodeIdentities) {
     if (nodeName === "") refuse(`Node identity is missing the node name field on this ${on}`);
     if (datacenter === "") refuse(`Node identity is missing the datacenter field on this ${on}`);
-    if (!isName(nodeName)) refuse("Node identity has an invalid name. Only alphanumeric characters, '-' and '_' are allowed");
+    if (!isValidIdentityName(nodeName)) refuse("Node identity has an invalid name. Only alphanumeric characters, '-' and '_' are allowed");
   }
   return {
     policies,

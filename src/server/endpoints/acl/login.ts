@@ -3,8 +3,9 @@ import { deny, unknownToken } from "../../access/gate.ts";
 import { interpolate } from "../../access/interpolate.ts";
 import type { ServerContext } from "../../context.ts";
 import type { Identity } from "../../logins-port.ts";
+import { isValidIdentityName } from "./grants.ts";
 import { newIds } from "./tokens.ts";
-import { deleteRow, writeRow } from "./write.ts";
+import { deleteRow, refuse, writeRow } from "./write.ts";
 
 /** Consul api-docs, ACL: login. What the binding rules of the method say becomes a token of its own. */
 export async function login(context: ServerContext, { authMethod, bearerToken, meta }: RequestOf<"Acl.Login">): Promise<AclFound> {
@@ -39,9 +40,13 @@ export async function logout(context: ServerContext, { options }: RequestOf<"Acl
 
 /** Roles that are not there are passed over. */
 function grantsOf({ state, settings }: ServerContext, rules: readonly AclBindingRuleRow[], who: Identity): Grants & { readonly roles: Grants["policies"] } {
+  const variables = Object.fromEntries(Object.entries(who.variables).map(([name, value]) => [name, value.toLowerCase()]));
   const named = (type: AclBindingRuleRow["bindType"]): readonly string[] => {
-    const names = rules.filter(({ bindType }) => bindType === type).map(({ bindName }) => interpolate(bindName, who.variables));
-    return [...new Set(names.filter((name) => name !== undefined))];
+    const names = rules.filter(({ bindType }) => bindType === type).flatMap(({ bindName }) => interpolate(bindName, variables) ?? []);
+    // Claims come from outside, and an identity's name ends up in the text of a policy.
+    const invalid = type === "role" ? undefined : names.find((name) => !isValidIdentityName(name));
+    if (invalid !== undefined) refuse(`computed ${JSON.stringify(type)} bind name for bind target is invalid: ${JSON.stringify(invalid)}`);
+    return [...new Set(names)];
   };
   return {
     policies: [],

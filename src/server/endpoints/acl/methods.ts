@@ -2,6 +2,7 @@ import type { AclAuthMethodRow, AclBindingRuleRow, AclFound, BindingRuleInput, U
 import { interpolate } from "../../access/interpolate.ts";
 import type { ServerContext } from "../../context.ts";
 import { newUuid } from "../../uuid.ts";
+import { isValidIdentityName } from "./grants.ts";
 import { deleteRow, isUuid, refuse, writeRow } from "./write.ts";
 
 const METHOD_NAME = /^[A-Za-z0-9\-_]{1,128}$/;
@@ -49,7 +50,8 @@ export async function writeRule(context: ServerContext, input: BindingRuleInput)
   context.logins.checkSelector(method, input.selector);
   const bindType = bindTypeOf(input.bindType);
   if (input.bindName === "") refuse("Invalid Binding Rule: no BindName is set");
-  if (interpolate(input.bindName, context.logins.variables(method)) === undefined) refuse("Invalid Binding Rule: invalid BindName");
+  const sampleName = interpolate(input.bindName, context.logins.variables(method));
+  if (sampleName === undefined || (bindType !== "role" && !isValidIdentityName(sampleName))) refuse("Invalid Binding Rule: invalid BindName");
   const put = { ...input, authMethod, bindType, id: found?.id ?? newUuid(context.platform.random) };
   return writeRow(context, { table: "aclBindingRules", seen: found?.modifyIndex ?? 0, put });
 }

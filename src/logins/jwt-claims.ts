@@ -1,0 +1,92 @@
+import type { JwtSettings } from "./jwt-settings.ts";
+import { denied } from "./method.ts";
+
+/** Consul's defaults, used when a leeway is 0. A negative leeway means none. */
+const DEFAULT_CLOCK_SKEW_MS = 60_000;
+const DEFAULT_VALIDITY_MS = 150_000;
+
+export type Payload = Readonly<Record<string, unknown>>;
+
+/** The claims that binding rules can use, under the names from the method's mappings. */
+export interface MappedClaims {
+  readonly value: Readonly<Record<string, string>>;
+  readonly list: Readonly<Record<string, readonly string[]>>;
+}
+
+/**
+ * Checks the issuer, audience and validity period of a token whose signature is valid. Throws
+ * `permission-denied`. `providerIssuer` is set if the keys came from OpenID Connect discovery.
+ */
+export function validateClaims(payload: Payload, settings: JwtSettings, nowMs: number, providerIssuer: string | undefined): void {
+  for (const issuer of [settings.BoundIssuer, providerIssuer ?? ""]) {
+    if (issuer !== "" && payload["iss"] !== issuer) throw denied("the token has the wrong issuer (iss)");
+  }
+
+  const audiences = [payload["aud"] ?? []].flat();
+  if (settings.BoundAudiences.length > 0) {
+    if (!settings.BoundAudiences.some((bound) => audiences.includes(bound))) throw denied("no audience of the token (aud) is in BoundAudiences");
+  } else if (audiences.length > 0 && providerIssuer === undefined) {
+    // OpenID Connect tokens always have an audience, and Consul exempts them from this rule.
+    throw denied("the token has an audience (aud), but the auth method has no BoundAudiences");
+  }
+
+  if (providerIssuer !== undefined && readTime(payload, "exp") === undefined) throw denied("the token has no expiration time (exp)");
+  validatePeriod(payload, settings, nowMs);
+}
+
+/** A token that lacks one end of its validity period is valid for a short time from the other. */
+function validatePeriod(payload: Payload, settings: JwtSettings, nowMs: number): void {
+  const [issuedAt, notBefore, expiresAt] = ["iat", "nbf", "exp"].map((name) => readTime(payload, name));
+  if ((issuedAt ?? notBefore ?? expiresAt) === undefined) throw denied("the token has none of the claims iat, nbf and exp");
+  const latestStart = Math.max(issuedAt ?? 0, notBefore ?? 0);
+  const end = expiresAt ?? latestStart + resolveLeeway(settings.ExpirationLeeway, DEFAULT_VALIDITY_MS);
+  const start = latestStart || end - resolveLeeway(settings.NotBeforeLeeway, DEFAULT_VALIDITY_MS);
+  const skew = resolveLeeway(settings.ClockSkewLeeway, DEFAULT_CLOCK_SKEW_MS);
+  if (nowMs + skew < start) throw denied("the token is not valid yet");
+  if (nowMs - skew > end) throw denied("the token has expired");
+}
+
+function resolveLeeway(configuredMs: number, defaultMs: number): number {
+  return configuredMs === 0 ? defaultMs : Math.max(configuredMs, 0);
+}
+
+/** Returns a time claim in milliseconds, or undefined if it is absent or zero. */
+function readTime(payload: Payload, name: string): number | undefined {
+  const seconds = payload[name] ?? 0;
+  if (typeof seconds !== "number") throw denied(`the claim ${name} is not a number`);
+  return seconds === 0 ? undefined : seconds * 1_000;
+}
+
+/** Applies the claim mappings. Absent claims are left out; nested ones throw `permission-denied`. */
+export function mapClaims(payload: Payload, settings: JwtSettings): MappedClaims {
+  const apply = <T>(mappings: Readonly<Record<string, string>>, convert: (value: unknown, claim: string) => T): Record<string, T> => {
+    const entries = Object.entries(mappings).flatMap(([claim, name]) => {
+      const value = findClaim(payload, claim) ?? undefined;
+      return value === undefined ? [] : [[name, convert(value, claim)] as const];
+    });
+    return Object.fromEntries(entries);
+  };
+  const toList = (value: unknown, claim: string): string[] =>
+    [value]
+      .flat()
+      .map((item) => stringifyClaim(item, claim))
+      .filter((item) => item !== "");
+  return { value: apply(settings.ClaimMappings, stringifyClaim), list: apply(settings.ListClaimMappings, toList) };
+}
+
+function stringifyClaim(value: unknown, claim: string): string {
+  if (typeof value === "number") return String(Math.trunc(value));
+  if (typeof value === "string" || typeof value === "boolean") return String(value);
+  throw denied(`the claim ${JSON.stringify(claim)} cannot be converted to a string`);
+}
+
+/** Looks up a claim by name, or by JSON Pointer if the name starts with a slash. */
+function findClaim(payload: Payload, claim: string): unknown {
+  const unescapeSegment = (segment: string): string => segment.replaceAll("~1", "/").replaceAll("~0", "~");
+  const path = claim.startsWith("/") ? claim.slice(1).split("/").map(unescapeSegment) : [claim];
+  let found: unknown = payload;
+  for (const name of path) {
+    found = typeof found === "object" && found !== null && Object.hasOwn(found, name) ? (found as Payload)[name] : undefined;
+  }
+  return found;
+}

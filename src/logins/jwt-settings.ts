@@ -1,0 +1,70 @@
+import { createPublicKey, type KeyObject } from "node:crypto";
+import {
+  decodeCaCert,
+  decodeDuration,
+  decodeSettings,
+  decodeString,
+  decodeStringList,
+  decodeStringMap,
+  invalidConfig,
+  type RawConfig,
+  type Settings,
+} from "./settings.ts";
+
+/** Only asymmetric algorithms: with HMAC, anyone who has the public key could sign a token. */
+export const SUPPORTED_ALGORITHMS = ["RS256", "RS384", "RS512", "ES256", "ES384", "ES512", "PS256", "PS384", "PS512", "EdDSA"];
+
+const SCHEMA = {
+  JWTValidationPubKeys: decodePublicKeys,
+  JWKSURL: decodeString,
+  JWKSCACert: decodeCaCert,
+  OIDCDiscoveryURL: decodeString,
+  OIDCDiscoveryCACert: decodeCaCert,
+  JWTSupportedAlgs: decodeAlgorithms,
+  BoundAudiences: decodeStringList,
+  BoundIssuer: decodeString,
+  ClaimMappings: decodeMappings,
+  ListClaimMappings: decodeMappings,
+  ExpirationLeeway: decodeDuration,
+  NotBeforeLeeway: decodeDuration,
+  ClockSkewLeeway: decodeDuration,
+};
+
+export type JwtSettings = Settings<typeof SCHEMA>;
+
+/** Decodes and validates the settings of a `jwt` auth method. Throws `internal` if they are invalid. */
+export function decodeJwtSettings(config: RawConfig): JwtSettings {
+  const settings = decodeSettings(SCHEMA, config);
+  const sources = ["JWTValidationPubKeys", "JWKSURL", "OIDCDiscoveryURL"] as const;
+  if (sources.filter((name) => settings[name].length > 0).length !== 1) throw invalidConfig(`exactly one of ${sources.join(", ")} must be set`);
+  for (const prefix of ["JWKS", "OIDCDiscovery"] as const) {
+    if (settings[`${prefix}CACert`] !== "" && settings[`${prefix}URL`] === "") throw invalidConfig(`${prefix}CACert requires ${prefix}URL`);
+  }
+  return settings;
+}
+
+/** Accepts public keys and certificates in PEM format. */
+function decodePublicKeys(value: unknown, name: string): readonly KeyObject[] {
+  return decodeStringList(value, name).map((pem, at) => {
+    if (pem.includes("PRIVATE KEY-----")) throw invalidConfig(`${name}[${at}] is a private key`);
+    try {
+      return createPublicKey(pem);
+    } catch (error) {
+      throw invalidConfig(`${name}[${at}] is not a public key or a certificate in PEM format`, error);
+    }
+  });
+}
+
+function decodeAlgorithms(value: unknown, name: string): readonly string[] {
+  const algorithms = decodeStringList(value, name);
+  const invalid = algorithms.find((algorithm) => !SUPPORTED_ALGORITHMS.includes(algorithm));
+  if (invalid !== undefined) throw invalidConfig(`${name} has the unsupported algorithm ${JSON.stringify(invalid)}`);
+  return algorithms;
+}
+
+function decodeMappings(value: unknown, name: string): Readonly<Record<string, string>> {
+  const mappings = decodeStringMap(value, name);
+  const duplicate = Object.values(mappings).find((target, at, targets) => targets.indexOf(target) !== at);
+  if (duplicate !== undefined) throw invalidConfig(`${name} maps several claims to ${JSON.stringify(duplicate)}`);
+  return mappings;
+}

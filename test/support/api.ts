@@ -22,6 +22,8 @@ export interface AskOptions {
 
 /** Asks one server over HTTP. Fails on no answer; any status is an answer. */
 export class Api {
+  /** ACL token that is sent with every request; empty for none. */
+  token = "";
   readonly #host: string;
   readonly #port: number;
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 64 });
@@ -34,7 +36,8 @@ export class Api {
   ask(method: string, path: string, options: AskOptions = {}): Promise<Answer> {
     return new Promise((resolve, reject) => {
       const body = options.body === undefined ? undefined : Buffer.from(options.body);
-      const headers = { ...options.headers, ...(body === undefined ? {} : { "content-length": String(body.length) }) };
+      const token = this.token === "" ? {} : { "X-Consul-Token": this.token };
+      const headers = { ...token, ...options.headers, ...(body === undefined ? {} : { "content-length": String(body.length) }) };
       const signal = options.signal === undefined ? {} : { signal: options.signal };
       const asked = request({ host: this.#host, port: this.#port, method, path, headers, agent: this.#agent, ...signal }, (answer) => {
         const chunks: Buffer[] = [];

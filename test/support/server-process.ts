@@ -23,6 +23,8 @@ export interface ServerOptions {
 export class ServerProcess {
   readonly name: string;
   readonly folder: string;
+  /** The executable for the next start. */
+  executable: string;
   #address: string;
   #api: Api;
   #program: RunningProgram | undefined;
@@ -31,6 +33,7 @@ export class ServerProcess {
   constructor(options: ServerOptions) {
     this.#options = options;
     this.name = options.name;
+    this.executable = options.program;
     this.folder = options.folder;
     this.#address = options.address;
     this.#api = new Api(options.address);
@@ -87,7 +90,7 @@ export class ServerProcess {
     writeFileSync(file, JSON.stringify(config, undefined, 2));
     heed(this.folder, this.name, () => this.logTail());
     this.#program = new RunningProgram({
-      command: this.#options.program,
+      command: this.executable,
       args: ["agent", `-config-file=${file}`, ...(this.#options.flags ?? []), ...flags],
       logFile: join(this.#options.folder, "log"),
       namespace: this.#options.namespace,

@@ -28,6 +28,7 @@ import { LogVersions } from "./log-versions.ts";
 import { NO_LOGINS } from "./logins-port.ts";
 import { Members } from "./members.ts";
 import { serverMeters } from "./meters.ts";
+import { normalizeUuids } from "./normalize-uuids.ts";
 import type { DatacentersPort, Member, ServerOptions } from "./ports.ts";
 import { RaftMembers } from "./raft-members.ts";
 import { Reads } from "./reads.ts";
@@ -174,7 +175,10 @@ class Answers {
   /** `forwarded`: for other servers of the cluster, whose calls are not sent on once more; clients' and other datacenters' are. */
   backend(forwarded: boolean): Backend {
     return {
-      call: (method, request, onCancel) => (forwarded ? undefined : this.#look(method, request, onCancel)) ?? this.#call(method, request, onCancel, forwarded),
+      call: (method, raw, onCancel) => {
+        const request = normalizeUuids(method, raw);
+        return (forwarded ? undefined : this.#look(method, request, onCancel)) ?? this.#call(method, request, onCancel, forwarded);
+      },
       saveSnapshot: (request) => this.#saveSnapshot(request, forwarded),
       restoreSnapshot: (request) => this.#restoreSnapshot(request, forwarded),
     };

@@ -79,7 +79,7 @@ async function checkFormat({ platform: { files }, folder, encryption }: DataFold
 
 async function findNodeId({ platform, folder }: DataFolderOptions, wanted: string | undefined): Promise<NodeId> {
   const path = join(folder, "node-id");
-  const stored = (await platform.files.read(path))?.toString("utf8").trim();
+  const stored = (await platform.files.read(path))?.toString("utf8").trim().toLowerCase();
   if (wanted === undefined && stored !== undefined) {
     if (!UUID.test(stored)) throw new CorruptError(path, `"${stored.slice(0, 40)}" is not a node id`);
     return asNodeId(stored);

@@ -80,7 +80,7 @@ function decodeServer(json: unknown, at: number): ServerEntry {
   if (typeof id !== "string" || id === "") throw new Error(`server ${at + 1} has no id`);
   if (typeof address !== "string") throw new Error(`server ${at + 1} has no address`);
   if (typeof nonVoter !== "boolean") throw new Error(`server ${at + 1}: non_voter is neither true nor false`);
-  return { id: asNodeId(id), address: checkAddress(address), suffrage: nonVoter ? "learner" : "voter", name: "" };
+  return { id: asNodeId(id.toLowerCase()), address: checkAddress(address), suffrage: nonVoter ? "learner" : "voter", name: "" };
 }
 
 function checkAddress(address: string): string {

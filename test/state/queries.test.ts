@@ -30,6 +30,20 @@ describe("prepared queries (Consul api-docs, query)", () => {
     assert.deepEqual(bench.store.queries.get("q1"), { index: 3, value: undefined });
   });
 
+  it("are deleted with a session that they spell in upper case, once all servers agree on that", () => {
+    for (const isUpgraded of [false, true]) {
+      const bench = new Bench();
+      const id = "abcdef00-0000-4000-8000-000000000001";
+      const session = { id, name: "", node: "n1", lockDelayNs: 0, behavior: "release", ttl: "", nodeChecks: [], serviceChecks: undefined } as const;
+      bench.node("n1");
+      done(bench.run("session.create", { session }));
+      done(put(bench, "q1", { session: id.toUpperCase() }));
+      if (isUpgraded) done(bench.run("version.raise", { version: 2 }));
+      done(bench.run("session.destroy", { id }));
+      assert.equal(bench.store.queries.list().value.length, isUpgraded ? 0 : 1);
+    }
+  });
+
   for (const { say, given, message } of [
     { say: "a name that is taken, in any case", given: { name: "GEO" }, message: "name 'GEO' aliases an existing query name" },
     { say: "a template of a name that is taken", given: { name: "geo", template: TEMPLATE }, message: "name 'geo' aliases an existing query name" },

@@ -15,7 +15,9 @@ export const ACL_TABLES: { readonly [T in AclTable]: ObjectTable<AclRows[T]> } =
   aclTokens: {
     shape: withMembers({ secretId: text, policies: links, roles: links, authMethod: text, legacyType: oneOf("", "client", "management") }),
     unique: ({ secretId }) => [secretId],
-    groups: ({ policies, roles, authMethod }) => [
+    groups: ({ id: accessor, policies, roles, authMethod }) => [
+      // A client may have chosen an accessor in upper case.
+      ...(accessor === accessor.toLowerCase() ? [] : [["accessor", accessor.toLowerCase()] as const]),
       ...policies.map(({ id }) => ["policy", id] as const),
       ...roles.map(({ id }) => ["role", id] as const),
       ...(authMethod === "" ? [] : [["method", authMethod] as const]),

@@ -1,3 +1,4 @@
+import { normalizeUuid } from "../../base/uuid.ts";
 import type { AclPolicyRow, AclRows, AclTable } from "../../model/index.ts";
 import { type Indexed, indexed } from "../indexed.ts";
 import { membersOf } from "../objects/trees.ts";
@@ -12,8 +13,12 @@ export class AclReader {
     this.#from = from;
   }
 
+  /** Returns the row with this ID. A UUID matches in either case. */
   get<T extends AclTable>(table: T, id: string, watch?: WatchSet): Indexed<AclRows[T] | undefined> {
-    return this.#indexed(table, watch, this.#from.tables.objects.rows[table].get(id) as AclRows[T] | undefined);
+    const { rows, groups } = this.#from.tables.objects;
+    const row =
+      rows[table].get(id) ?? rows[table].get(normalizeUuid(id)) ?? membersOf<T>({ rows: rows[table], groups }, table, "accessor", normalizeUuid(id))[0];
+    return this.#indexed(table, watch, row as AclRows[T] | undefined);
   }
 
   /** By its name, or a token by its secret. */

@@ -95,7 +95,7 @@ export const QUERIES: TableDefinition<PreparedQuery, "name" | "session"> = {
   key: ({ id }) => id,
   by: {
     name: (query) => (isNamed(query) ? [fold(query.name)] : NONE),
-    session: ({ session, id }) => (session === "" ? NONE : [compound(session, id)]),
+    session: ({ session, id }) => (session === "" ? NONE : [compound(foldSessionId(session), id)]),
   },
 };
 

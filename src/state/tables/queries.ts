@@ -1,5 +1,6 @@
 import { goQuote } from "../../base/go-quote.ts";
 import { record, text } from "../../base/shape.ts";
+import { normalizeUuid } from "../../base/uuid.ts";
 import { type PreparedQuery, queryGiven } from "../../model/index.ts";
 import { command, quiet } from "../command.ts";
 import { type Indexed, indexed } from "../indexed.ts";
@@ -80,7 +81,7 @@ export class QueryReader {
   find(idOrName: string, watch?: WatchSet): Indexed<PreparedQuery | undefined> {
     const { rows, by } = this.#from.tables.queries;
     const named = idOrName === "" ? undefined : (by.name.get(fold(idOrName)) ?? this.#template(idOrName));
-    return this.#indexed(watch, rows.get(idOrName) ?? named);
+    return this.#indexed(watch, rows.get(normalizeUuid(idOrName)) ?? named);
   }
 
   /** What stands against keeping this query; `undefined`: nothing. */

@@ -75,7 +75,10 @@ export function endSession(tx: WriteTx, id: string): void {
     else releaseKey(tx, key);
     if (delayNs > 0) tx.tell({ kind: "lock-freed", key, delayNs });
   }
-  for (const query of tables.queries.by.session.valuesUnder(under(session.id))) deleteQuery(tx, query.id);
+  for (const query of tables.queries.by.session.valuesUnder(under(session.id))) {
+    // Before log version 2, servers keep a query that spells its session in another case.
+    if (tx.recordedVersion >= 2 || query.session === session.id) deleteQuery(tx, query.id);
+  }
 }
 
 /** Ends all sessions that are bound to a check. */

@@ -51,7 +51,7 @@ export async function deleteToken(context: ServerContext, { id, options }: Reque
   const token = context.state.acl.get("aclTokens", id).value;
   if (token === undefined) return;
   if (token.secretId === options.token) refuse("Deletion of the request's authorization token is not permitted");
-  await deleteRow(context, "aclTokens", id);
+  await deleteRow(context, "aclTokens", token.id);
 }
 
 /** Ids that nobody has yet, or those that were asked for. */

@@ -26,5 +26,4 @@ export function refuse(text: string): never {
   throw internal(text);
 }
 
-const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i;
-export const isUuid = (text: string): boolean => UUID.test(text);
+export { isUuid } from "../../../base/uuid.ts";

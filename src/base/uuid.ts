@@ -1,0 +1,14 @@
+const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i;
+
+export function isUuid(text: string): boolean {
+  return UUID.test(text);
+}
+
+/** Returns a UUID in lower case, the form in which UUIDs are compared. Other text is unchanged. */
+export function normalizeUuid(text: string): string {
+  return isUuid(text) ? text.toLowerCase() : text;
+}
+
+export function isSameUuid(a: string, b: string): boolean {
+  return a === b || normalizeUuid(a) === normalizeUuid(b);
+}

@@ -1,0 +1,49 @@
+import { normalizeUuid } from "../base/uuid.ts";
+import type { AclWrite, KvRead, KvWrite, MethodName, RequestOf, TxnOp } from "../model/index.ts";
+
+/**
+ * Converts the UUIDs that refer to server-generated objects to lower case, before authorization
+ * and the log see them. Node IDs and token accessors may be chosen by clients and keep their
+ * spelling; the state looks them up case-insensitively. Token secrets are compared exactly.
+ */
+export function normalizeUuids<M extends MethodName>(method: M, request: RequestOf<M>): RequestOf<M> {
+  return NORMALIZERS[method]?.(request) ?? request;
+}
+
+const NORMALIZERS: { readonly [M in MethodName]?: (request: RequestOf<M>) => RequestOf<M> } = {
+  "KV.Apply": (request) => ("session" in request.write ? { ...request, write: withSession(request.write) } : request),
+  "Txn.Apply": withOps,
+  "Txn.Read": withOps,
+  "Session.Get": withId,
+  "Session.Renew": withId,
+  "Session.Destroy": withId,
+  "Query.Create": (request) => ({ ...request, query: withSession(request.query) }),
+  "Query.Update": (request) => ({ ...request, query: withSession(withId(request.query)) }),
+  "Query.Get": withId,
+  "Query.Delete": withId,
+  "Acl.Read": (request) => (request.by === "policy" || request.by === "role" ? { ...request, of: normalizeUuid(request.of) } : request),
+  "Acl.Write": (request) => ({ ...request, input: normalizeAclWrite(request.input) }),
+  // The ID of an auth method is its name.
+  "Acl.Delete": (request) => (request.table === "aclAuthMethods" || request.table === "aclTokens" ? request : withId(request)),
+  "Operator.RaftRemovePeer": withId,
+  "Operator.RaftTransferLeader": withId,
+};
+
+function withId<T extends { readonly id: string }>(value: T): T {
+  return { ...value, id: normalizeUuid(value.id) };
+}
+
+function withSession<T extends { readonly session: string }>(value: T): T {
+  return { ...value, session: normalizeUuid(value.session) };
+}
+
+function withOps<T extends { readonly ops: readonly TxnOp[] }>(request: T): T {
+  const normalize = (op: KvRead | KvWrite): KvRead | KvWrite => ("session" in op ? withSession(op) : op);
+  return { ...request, ops: request.ops.map((op) => (op.kind === "kv" ? { ...op, op: normalize(op.op) } : op)) };
+}
+
+function normalizeAclWrite(input: AclWrite): AclWrite {
+  if (input.kind === "policy") return { ...input, policy: withId(input.policy) };
+  if (input.kind === "role") return { ...input, role: withId(input.role) };
+  return input.kind === "rule" ? { ...input, rule: withId(input.rule) } : input;
+}

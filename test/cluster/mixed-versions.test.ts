@@ -6,6 +6,7 @@ import { OLD_BUILDS, type OldBuild, oldProgram } from "../support/old-builds.ts"
 import { PROGRAM } from "../support/programs.ts";
 import { ServerProcess } from "../support/server-process.ts";
 import { until } from "../support/until.ts";
+import { checkRequests } from "./mixed-requests.ts";
 import { cli, countInLog, readFormat, transferLeadership, tryCli, waitUntilHealthy, withLogs } from "./upgrade-support.ts";
 import { Writers } from "./writers.ts";
 
@@ -84,6 +85,7 @@ class Scenario {
       assert.equal(await api.get(name), "value");
       await api.ask("PUT", "/v1/agent/service/register", { body: JSON.stringify({ Name: name }) });
       await until(`${name} is in the catalog`, () => isInCatalog(name));
+      await checkRequests(api, node);
       const session = await until("a session", async () => (await api.json("PUT", "/v1/session/create")) as { readonly ID: string });
       assert(await api.put(name, "locked", `?acquire=${session.ID}`));
       await leader.api.json("PUT", "/v1/catalog/deregister", { body: JSON.stringify({ Node: node, ServiceID: name }) });

@@ -1,3 +1,4 @@
+import { KvorumError } from "../../base/errors.ts";
 import { quoteJson } from "../../base/json.ts";
 import { decodeQuery, writeQueries } from "../../model/index.ts";
 import { type Answer, emptyAnswer, jsonAnswer } from "../answer.ts";
@@ -61,6 +62,8 @@ export const queryRoutes: readonly Route[] = [
       const options = readOptions(call, context);
       return readFound(async () => {
         const { value, meta } = await ask(call, context, "Query.Get", { id: call.name, options });
+        // The oldest servers report a missing query this way.
+        if (value === undefined) throw new KvorumError("not-found", "Query not found");
         return jsonAnswer(writeQueries([value]), effectiveHeaders(meta, options.consistency));
       });
     },

@@ -126,7 +126,7 @@ function sessionOf(request: SessionBody, thisNode: string): SessionRequest {
     name: request.name ?? "",
     node: request.node ?? thisNode,
     lockDelayNs: request.lockDelayNs ?? DEFAULT_LOCK_DELAY_NS,
-    behavior: request.behavior ?? "",
+    behavior: request.behavior || "release", // The oldest servers reject an empty behavior.
     ttl: request.ttl ?? "",
     nodeChecks,
     serviceChecks: request.serviceChecks,

@@ -289,7 +289,7 @@ export class AntiEntropy implements Disposable {
     const node = this.#node;
     const registration = { node, skipNodeUpdate: this.#nodeInSync, service: service?.value, checks: checks.map(({ value }) => value) };
     const begun = platform.clock.wall();
-    const request = { registration, heeds: heedsOf(service, checks), options: { datacenter: "", token } };
+    const request = { registration, heeds: heedsOf(service, checks), sentAt: begun, options: { datacenter: "", token } };
     const removed = await asPromise(() => backend.call("Catalog.Register", request)).catch((error: unknown) => {
       if (mayBeDone(error)) local.maybeTaken(service, checks, begun);
       throw error;

@@ -13,7 +13,7 @@ interface Entry<T> {
   readonly inSync: boolean;
   /**
    * Which removals from the catalog concern it, as in `RemovalCutoffs`: none until the catalog has taken it, from then on any. Where that is not
-   * known (restored from a file, registered once more as it was, or a write that nobody answered) those later than that.
+   * known (restored from a file, or a write that nobody answered) those later than that.
    */
   readonly heeds: number;
   /** Milliseconds since 1970. */
@@ -94,30 +94,29 @@ export class LocalState {
     return this.#checkIds.of(serviceId).flatMap((id) => this.check(id) ?? []);
   }
 
-  /** Adds or replaces a service; one that is as it was stays in sync. `heeds` where it is no new registration. */
+  /**
+   * Adds or replaces a service. `heeds` is set when this is not a new registration. An unchanged
+   * service is written to the catalog again, because the registration must undo an earlier removal.
+   */
   setService(service: LocalService, token: string, heeds?: number): void {
     const registeredAt = heeds ?? this.#with.clock.wall();
     const old = this.#services.get(service.id);
-    if (old !== undefined && old.token === token && deepEqual(old.value, service)) {
-      this.#services.set(service.id, { ...old, heeds: heeds ?? this.#heedsAgain(old), registeredAt });
-      if (!old.inSync) this.#changed();
-      return;
-    }
+    const isUnchanged = old !== undefined && old.token === token && deepEqual(old.value, service);
     this.#services.set(service.id, { value: service, token, inSync: false, heeds: heeds ?? HEEDS_NO_REMOVAL, registeredAt });
     this.#goneServices.delete(service.id);
     this.#dirtyServices.add(service.id);
-    this.#wake(this.#serviceWatchers, service.id);
+    if (!isUnchanged) this.#wake(this.#serviceWatchers, service.id);
     this.#changed();
   }
 
-  /** Adds or replaces a check; one that is as it was stays in sync. `heeds` where it is no new registration. */
+  /** Adds or replaces a check, under the same rules as `setService`. */
   setCheck(check: LocalCheck, token: string, heeds?: number): void {
     const registeredAt = heeds ?? this.#with.clock.wall();
     const old = this.#checks.get(check.checkId);
     const value = this.discardOutput ? { ...check, output: "" } : check;
     if (old !== undefined && old.token === token && deepEqual(old.value, value)) {
-      this.#checks.set(check.checkId, { ...old, heeds: heeds ?? this.#heedsAgain(old), registeredAt });
-      if (!old.inSync) this.#changed();
+      this.#checks.set(check.checkId, { ...old, value, inSync: false, heeds: heeds ?? HEEDS_NO_REMOVAL, registeredAt });
+      this.#markCheck(check.checkId);
       return;
     }
     const criticalSince = value.status === "critical" ? old?.criticalSince : undefined;
@@ -297,11 +296,6 @@ export class LocalState {
   [Symbol.dispose](): void {
     for (const timer of this.#deferred.values()) timer[Symbol.dispose]();
     this.#deferred.clear();
-  }
-
-  /** Of something that is registered once more as it is; what the catalog has not taken yet is as good as new. */
-  #heedsAgain({ inSync }: Entry<unknown>): number {
-    return inSync ? this.#with.clock.wall() : HEEDS_NO_REMOVAL;
   }
 
   #markCheck(id: string): void {

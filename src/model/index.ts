@@ -17,7 +17,7 @@ export { METHODS, type MethodName, type MethodsBy, type RequestOf, type Response
 export { anyAddress, nodeAddresses, type OfferedAddresses, reachedPort, serviceAddresses } from "./offered-addresses.ts";
 export type * from "./operator.ts";
 export type * from "./options.ts";
-export { HEEDS_NO_REMOVAL, type Removal, type RemovalCutoffs, type Removed } from "./removals.ts";
+export { HEEDS_NO_REMOVAL, type Removal, type RemovalCutoffs, type Removed, translateCutoffs } from "./removals.ts";
 export { instanceFault, isAnyAddress, listed, metaFault, nodeFault, serviceFaults, uuidFault, weightsFault } from "./service-rules.ts";
 export type * from "./session.ts";
 export * from "./shapes.ts";

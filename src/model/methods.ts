@@ -93,7 +93,7 @@ export const METHODS = {
   "Txn.Read": read({ ops: list(opShape) }, gives<TxnAnswer>()),
 
   /** `heeds`: by the node's own agent, which does not bring back what was removed and hears of it. Others get no answer. */
-  "Catalog.Register": write({ registration: registrationShape, heeds: optional(heedsShape) }, gives<Removed | undefined>()),
+  "Catalog.Register": write({ registration: registrationShape, heeds: optional(heedsShape), sentAt: optional(finite) }, gives<Removed | undefined>()),
   /**
    * With `serviceId` or `checkId` only that; with neither the node and all on it. `byOwner`: by the node's own agent, which does not have it any
    * more; by others a service or a check is removed for good: the agent cannot bring it back but by a new registration there.

@@ -17,6 +17,18 @@ interface Times {
 /** Of `RemovalCutoffs`: later than any time. */
 export const HEEDS_NO_REMOVAL = Number.MAX_SAFE_INTEGER;
 
+/**
+ * Translates an agent's cutoffs to the leader's clock, which stamps removals. `sentAt` is the
+ * agent's time when it sent them (older agents send none), and `now` is the leader's time. Only the
+ * age of each cutoff counts, so an offset between the two clocks has no effect.
+ */
+export function translateCutoffs(cutoffs: RemovalCutoffs, sentAt: number | undefined, now: number): RemovalCutoffs {
+  if (sentAt === undefined) return cutoffs;
+  const translate = (time: number): number => (time === 0 || time === HEEDS_NO_REMOVAL ? time : Math.max(1, Math.round(time - sentAt + now)));
+  const translateAll = ({ service, checks }: Times): Times => ({ service: translate(service), checks: checks.map(translate) });
+  return { ...translateAll(cutoffs), registered: cutoffs.registered && translateAll(cutoffs.registered) };
+}
+
 /** Ids of what was not written, since somebody has removed it for good. */
 export interface Removed {
   readonly services: readonly string[];

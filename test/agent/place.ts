@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
 import { KvorumError } from "../../src/base/errors.ts";
-import type { Backend, RequestOf } from "../../src/model/index.ts";
+import { type Backend, type RequestOf, translateCutoffs } from "../../src/model/index.ts";
 import { Bench, done } from "../state/harness.ts";
 import { until } from "../support/until.ts";
 import { NODE, startAgent, type World } from "./support.ts";
@@ -21,6 +21,8 @@ export class Place {
   cut = false;
   /** What is written is done, and nobody answers. */
   mute = false;
+  /** How far the leader's clock is ahead of the agent's. */
+  clockOffsetMs = 0;
   #agent: World["agent"] | undefined;
 
   constructor(folder: string) {
@@ -36,6 +38,10 @@ export class Place {
   get agent(): World["agent"] {
     assert(this.#agent !== undefined);
     return this.#agent;
+  }
+
+  get #leaderTime(): number {
+    return this.clock.wall() + this.clockOffsetMs;
   }
 
   async start(services: readonly { readonly [key: string]: string }[] = []): Promise<void> {
@@ -56,7 +62,7 @@ export class Place {
   /** Somebody takes it out of the catalog, a second after whatever was before. */
   async remove(what: { readonly serviceId?: string; readonly checkId?: string }): Promise<void> {
     await this.clock.pass(1_000);
-    done(this.#bench.run("catalog.remove", { node: "N1", serviceId: "", checkId: "", ...what, at: this.clock.wall() }));
+    done(this.#bench.run("catalog.remove", { node: "N1", serviceId: "", checkId: "", ...what, at: this.#leaderTime }));
     await this.clock.pass(1_000);
   }
 
@@ -120,9 +126,9 @@ export class Place {
     return done(this.#bench.run("catalog.deregister", { node: NODE.node, serviceId, checkId }));
   }
 
-  #register({ registration, heeds }: RequestOf<"Catalog.Register">): unknown {
+  #register({ registration, heeds, sentAt }: RequestOf<"Catalog.Register">): unknown {
     if (heeds === undefined) return done(this.#bench.run("catalog.register", registration));
-    const outcome = this.#bench.run("catalog.sync", { registration, heeds });
+    const outcome = this.#bench.run("catalog.sync", { registration, heeds: translateCutoffs(heeds, sentAt, this.#leaderTime) });
     done(outcome);
     return outcome.kind === "done" ? outcome.value : undefined;
   }

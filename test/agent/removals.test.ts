@@ -6,8 +6,9 @@ const beat = check({ id: "beat", name: "beat", ttlMs: 600_000 });
 const WEB = service("web", { port: 80, checks: [beat] });
 const DISK = check({ id: "disk", name: "disk", ttlMs: 600_000 });
 
-async function placeWithWeb(): Promise<Place> {
+async function placeWithWeb(clockOffsetMs = 0): Promise<Place> {
   const place = await Place.make();
+  place.clockOffsetMs = clockOffsetMs;
   await place.start();
   await place.agent.registerService(WEB, ONCE);
   await place.agent.registerCheck(DISK);
@@ -219,3 +220,43 @@ describe("a registration that comes after a removal", () => {
     await place.comesTo("here web; there web; files 0");
   });
 });
+
+for (const offsetMs of [-3_600_000, 3_600_000]) {
+  describe(`with the leader's clock ${offsetMs} ms ahead of the agent's`, () => {
+    for (const restarts of [false, true]) {
+      const suffix = restarts ? ", across a restart" : "";
+
+      it(`keeps a service and a check that are registered again after their removal${suffix}`, async () => {
+        const place = await placeWithWeb(offsetMs);
+        place.cut = restarts;
+        for (const what of [{ serviceId: "web" }, { checkId: "disk" }]) await place.remove(what);
+        await place.agent.registerService(WEB, ONCE);
+        await place.agent.registerCheck(DISK);
+        if (restarts) await place.restart();
+        place.cut = false;
+        await place.fullSync();
+        await place.comesTo(ALL);
+      });
+
+      it(`drops a service that is removed after it was registered again${suffix}`, async () => {
+        const place = await placeWithWeb(offsetMs);
+        await place.agent.registerService(WEB, ONCE);
+        await place.remove({ serviceId: "web" });
+        if (restarts) await place.restart();
+        await place.fullSync();
+        await place.comesTo(NO_WEB);
+      });
+    }
+
+    it("keeps a service that was registered after the removal in a restored snapshot", async () => {
+      const place = await placeWithWeb(offsetMs);
+      await place.remove({ serviceId: "web" });
+      const restore = place.saved();
+      await place.agent.registerService(WEB, ONCE);
+      await place.comesTo(ALL);
+      restore();
+      await place.fullSync();
+      await place.comesTo(ALL);
+    });
+  });
+}

@@ -1,4 +1,5 @@
 import type { Candidate, Gossip, MergeGuard } from "../types.ts";
+import { IdHolders } from "./id-holders.ts";
 import { parseServerTags } from "./server-info.ts";
 import { CLUSTER_TAG } from "./tags.ts";
 
@@ -14,8 +15,9 @@ export interface GuardOptions {
 
 /** Who may be in a datacenter's LAN pool: agents of this datacenter and segment, and no two under one id. Who failed or left holds no id any longer. */
 export function lanGuard(own: GuardOptions): MergeGuard {
+  const holders = new IdHolders();
   return {
-    refuse: (node) => wrongPlace(node, own) ?? ownId(node, own) ?? otherCluster(node, own.pool?.()),
+    refuse: (node) => wrongPlace(node, own) ?? ownId(node, own) ?? otherCluster(node, own.pool?.()) ?? holders.claim(node, own.pool?.()),
     refuseList: (nodes) => twiceOneId(nodes),
   };
 }

@@ -2,6 +2,7 @@ import { type ByteString, byteStringToUtf8 } from "../../base/byte-string.ts";
 import { KvorumError } from "../../base/errors.ts";
 import type { KvEntry, KvWrite, RequestOf, TxnAnswer, TxnError, TxnOp } from "../../model/index.ts";
 import { done, propose, type ServerContext } from "../context.ts";
+import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { settleTxn } from "./registration.ts";
 import { checkTxnReadSize } from "./txn-size.ts";
 
@@ -31,7 +32,9 @@ export async function applyKv(context: ServerContext, { write }: RequestOf<"KV.A
 /** Consul api-docs, transactions. The rules of the store are the store's; only the leader knows of lock-delays. */
 export async function applyTxn(context: ServerContext, { ops }: RequestOf<"Txn.Apply">): Promise<TxnAnswer> {
   const settled = settleTxn(ops);
-  const errors = [...settled.errors, ...ops.flatMap((op, opIndex) => lockDelayError(context, op, opIndex))].sort((a, b) => a.opIndex - b.opIndex);
+  const errors = [...settled.errors, ...ops.flatMap((op, opIndex) => [...lockDelayError(context, op, opIndex), ...nodeIdError(context, op, opIndex)])].sort(
+    (a, b) => a.opIndex - b.opIndex,
+  );
   if (errors.length > 0) return { results: [], errors };
   checkTxnReadSize(context.state, ops);
   const { clock } = context.platform;
@@ -40,6 +43,11 @@ export async function applyTxn(context: ServerContext, { ops }: RequestOf<"Txn.A
   const answer = await (removes ? propose(context, "txn.remove", { ops: settled.ops, at: clock.wall() }) : propose(context, "txn", { ops: settled.ops }));
   context.meters.txnApply.observe(clock.now() - began);
   return answer;
+}
+
+function nodeIdError(context: ServerContext, op: TxnOp, opIndex: number): readonly TxnError[] {
+  const what = op.kind === "node" && (op.verb === "set" || op.verb === "cas") ? findNodeIdConflict(context, op.node) : undefined;
+  return what === undefined ? [] : [{ opIndex, what }];
 }
 
 function lockDelayError(context: ServerContext, op: TxnOp, opIndex: number): readonly TxnError[] {

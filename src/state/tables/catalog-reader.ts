@@ -28,6 +28,11 @@ export class CatalogReader {
     this.#from = from;
   }
 
+  /** Returns the name of the node with this ID, in either case. */
+  nameOfNodeId(id: string): string | undefined {
+    return this.#from.tables.nodes.by.id.get(fold(id))?.node;
+  }
+
   nodes(nodeMeta: Meta, watch?: WatchSet): Indexed<readonly CatalogNode[]> {
     const { tables } = this.#from;
     watchTopics(this.#from, watch, TOPIC.nodes);

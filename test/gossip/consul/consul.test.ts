@@ -57,6 +57,21 @@ describe("tags of Consul's agents", () => {
     assert.match(wanGuard().refuse(node("a", client)) ?? "", /not a server/);
   });
 
+  it("reject a clone of a running member, but not a renamed or replaced one", () => {
+    const tags = clientTags({ datacenter: "dc1", id: "shared" });
+    const original = { ...node("original", tags), status: "alive" };
+    const pool = { member: (name: string) => (name === "original" ? original : undefined), members: () => [original] };
+    const guard = lanGuard({ datacenter: "dc1", name: "us", id: "ours", pool: () => pool as never });
+    const clone = { ...node("clone", tags), ip: "10.9.9.9" };
+    assert.equal(guard.refuse(original), undefined);
+    assert.match(guard.refuse(clone) ?? "", /in use by the running member "original"/);
+    assert.equal(guard.refuse(original), undefined);
+    assert.equal(guard.refuse(node("renamed", tags)), undefined);
+    assert.equal(guard.refuse(original), undefined);
+    original.status = "failed";
+    assert.equal(guard.refuse(clone), undefined);
+  });
+
   it("belong to files under Consul's names", () => {
     assert.deepEqual(poolFiles("/d", "wan"), { snapshot: "/d/serf/remote.snapshot", keyring: "/d/serf/remote.keyring" });
   });

@@ -13,6 +13,7 @@ export const UNUSED: readonly SettingEntry[] = [
     effect: "enterprise",
   }),
   text("acl_disabled_ttl", "", { effect: "none" }),
+  bool("auto_config.authorization.static.allow_reuse", "", { effect: "none" }),
   texts("auto_config.dns_sans", "", { shown: "AutoConfig.DNSSANs", effect: "none" }),
   texts("auto_config.ip_sans", "", { shown: "AutoConfig.IPSANs", effect: "none" }),
   texts("auto_encrypt.dns_san", "", { shown: "AutoEncryptDNSSAN", effect: "none" }),

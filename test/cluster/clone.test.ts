@@ -24,7 +24,7 @@ describe("a client that is cloned with its node ID", () => {
 
       copyFileSync(join(original.dataFolder, "node-id"), join(clone.dataFolder, "node-id"));
       clone.start();
-      await until("the clone is rejected twice", () => (clone.process.log().match(/node id "/g) ?? []).length >= 2);
+      await until("the clone is rejected twice", () => (clone.process.log().match(/Join failed.*its node id/g) ?? []).length >= 2);
       assert.deepEqual(await server.api.json("GET", "/v1/catalog/node/original"), before);
       assert.doesNotMatch(JSON.stringify(await server.api.json("GET", "/v1/agent/members")), /"clone"/);
 

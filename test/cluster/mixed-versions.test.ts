@@ -31,7 +31,7 @@ class Scenario {
     this.cluster = cluster;
     this.build = build;
     this.old = old;
-    this.writers = new Writers(cluster, 1);
+    this.writers = new Writers(cluster, 1, 50);
     this.clients = [this.createAgent("old-client", 11, old, false), this.createAgent("new-client", 12, PROGRAM, false)];
     for (const client of this.clients) this.start(client, client.executable);
   }

@@ -21,10 +21,13 @@ export class Writers implements AsyncDisposable {
   readonly unsure = new Map<string, string>();
   readonly #clients: readonly Client[];
   readonly #cluster: Cluster;
+  readonly #pauseMs: number;
   #running = true;
   readonly #done: Promise<void>;
 
-  constructor(cluster: Cluster, count: number) {
+  /** `pauseMs`: how long each client rests between writes. */
+  constructor(cluster: Cluster, count: number, pauseMs = 0) {
+    this.#pauseMs = pauseMs;
     this.#cluster = cluster;
     this.#clients = Array.from({ length: count }, (_, at) => ({ counterKey: `counter/${at}`, acked: 0, sent: 0 }));
     this.#done = Promise.all(this.#clients.map((client, at) => this.#write(client, at))).then(() => undefined);
@@ -46,6 +49,7 @@ export class Writers implements AsyncDisposable {
         this.acked.set(key, value);
         if (await wrote(server.api, client.counterKey, String(n))) client.acked = n;
       } else await sleep(10);
+      if (this.#pauseMs > 0) await sleep(this.#pauseMs);
     }
   }
 

@@ -8,6 +8,10 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const [target] = process.argv.slice(2);
 if (target === undefined) throw new Error("Usage: image-packages.mjs FOLDER");
 
+/** Directories and scripts that only serve to build, test or document a package. */
+const UNUSED_NAMES = ["deps", "test", "doc", "bin", "bin.js", "build-test.js", "optional.js", "cnoke.cjs", "trampolines.cjs", "CMakeLists.txt"];
+const usesGlibc = process.report.getReport().header.glibcVersionRuntime !== undefined;
+
 const { packages } = JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8"));
 const needed = new Set();
 const { dependencies: own, optionalDependencies: ownOptional } = packages[""];
@@ -34,5 +38,6 @@ function found(name, from) {
 function isUsed(path) {
   const [system, processors = ""] = basename(path).split(/-(.*)/);
   if (basename(dirname(path)) === "prebuilds") return system === process.platform && processors.split("+").includes(process.arch);
-  return !["deps", "test"].includes(basename(path)) && !/\.(cc|gyp)$/.test(path);
+  if (usesGlibc && /(^|\.)musl[_.]/.test(basename(path))) return false;
+  return !UNUSED_NAMES.includes(basename(path)) && !/\.(cc|hh?|inc|S|asm|def|gyp)$/.test(path);
 }

@@ -11,7 +11,7 @@ import { parseArgs } from "node:util";
 import { version } from "../src/model/version.ts";
 import { writeArchive } from "./release/archive.ts";
 import { debianArchitecture, writeDebianPackage } from "./release/debian.ts";
-import { filesBelow, put, putProgram, putShare, ROOT, releaseTime, settle } from "./release/tree.ts";
+import { filesBelow, put, putProgram, putShare, ROOT, releaseTime, settle, UNITS } from "./release/tree.ts";
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { fast: { type: "boolean", default: false } } });
 const target = resolve(positionals[0] ?? join(ROOT, "release"));
@@ -35,7 +35,7 @@ async function archive(): Promise<string> {
   const folder = join(work, name);
   putProgram(folder);
   putShare(join(folder, "share"), { zsh: "zsh/site-functions" });
-  put(join(folder, "share/kvorum/kvorum.service"), join(ROOT, "packaging/kvorum.service"));
+  for (const unit of UNITS) put(join(folder, "share/kvorum", unit), join(ROOT, "packaging", unit));
   put(join(folder, "share/kvorum/kvorum.hcl"), join(ROOT, "packaging/kvorum.hcl"));
   for (const page of filesBelow(join(ROOT, "docs"))) put(join(folder, "docs", page), join(ROOT, "docs", page));
   settle(folder, time);

@@ -1,9 +1,10 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { chmodSync, lstatSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
+import { chmodSync, lstatSync, mkdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { hostname, userInfo } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { filesBelow, put, putProgram, putShare, putText, ROOT, settle } from "./tree.ts";
+import { filesBelow, put, putProgram, putShare, putText, ROOT, settle, UNITS } from "./tree.ts";
 
 /** Debian's names of the processors that Node names otherwise. */
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", ia32: "i386", arm: "armhf", ppc64: "ppc64el" };
@@ -29,11 +30,16 @@ export function writeDebianPackage(file: string, { version, folder, time, level 
   putShare(join(folder, "usr/share"), { zsh: "zsh/vendor-completions" });
   mkdirSync(join(folder, "usr/bin"));
   symlinkSync("../lib/kvorum/bin/kvorum", join(folder, "usr/bin/kvorum"));
-  put(join(folder, "usr/lib/systemd/system/kvorum.service"), join(ROOT, "packaging/kvorum.service"));
+  for (const unit of UNITS) put(join(folder, "usr/lib/systemd/system", unit), join(ROOT, "packaging", unit));
+  put(join(folder, "usr/share/lintian/overrides/kvorum"), join(ROOT, "packaging/debian/lintian-overrides"));
+  const manual = join(folder, "usr/share/man/man1/kvorum.1");
+  putText(`${manual}.gz`, gzipSync(readFileSync(manual), { level: 9 }));
+  rmSync(manual);
   put(join(folder, SETTINGS), join(ROOT, "packaging/kvorum.hcl"));
   for (const name of filesBelow(join(ROOT, "docs"))) put(join(documents, name), join(ROOT, "docs", name));
   putText(join(documents, "copyright"), copyright());
-  putText(join(documents, "changelog.gz"), gzipSync(readFileSync(join(ROOT, "CHANGELOG.md")), { level: 9 }));
+  putText(join(documents, "changelog.gz"), gzipSync(changelog(version, time), { level: 9 }));
+  putText(join(documents, "NEWS.gz"), gzipSync(readFileSync(join(ROOT, "CHANGELOG.md")), { level: 9 }));
 
   const files = filesBelow(folder);
   const bytes = files.reduce((sum, path) => sum + lstatSync(join(folder, path)).size, 0);
@@ -55,16 +61,38 @@ function control(version: string, kilobytes: number): string {
   return `Package: kvorum
 Version: ${version}
 Architecture: ${debianArchitecture}
-Maintainer: The developers of Kvorum <kvorum@localhost>
+Maintainer: ${maintainer()}
 Installed-Size: ${kilobytes}
 Depends: libc6 (>= ${neededLibc()}), libgcc-s1, libstdc++6, passwd
-Suggests: docker.io
+Recommends: iproute2, iptables, conntrack
+Suggests: docker.io, wireguard-tools
 Section: net
 Priority: optional
 Description: replicated key-value store, service discovery and orchestrator
- One program that runs a site's services: a key-value store replicated by Raft, service discovery by HTTP and DNS
- as in Consul 1.8, and an orchestrator with the services of Docker Swarm mode. Brings the Node that it runs on.
+ Kvorum combines a key-value store replicated by Raft, service discovery over
+ HTTP and DNS that is compatible with Consul 1.8, and an orchestrator that is
+ compatible with Docker Swarm mode. The package includes its own Node runtime.
 `;
+}
+
+function changelog(version: string, time: number): string {
+  const date = new Date(time * 1000).toUTCString().replace("GMT", "+0000");
+  return `kvorum (${version}) unstable; urgency=medium
+
+  * Release ${version}. The changes are listed in NEWS.gz.
+
+ -- ${maintainer()}  ${date}
+`;
+}
+
+/** Returns DEBFULLNAME and DEBEMAIL, the author of the last commit, or else the local user. */
+function maintainer(): string {
+  const { DEBFULLNAME: name, DEBEMAIL: email } = process.env;
+  if (name && email) return `${name} <${email}>`;
+  const git = spawnSync("git", ["log", "-1", "--format=%an <%ae>"], { cwd: ROOT, encoding: "utf8" });
+  if (git.status === 0) return git.stdout.trim();
+  const { username } = userInfo();
+  return `${username} <${username}@${hostname()}>`;
 }
 
 /** The newest version of the C library that this Node was linked against. */

@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url";
 import { bashScript, fishScript, zshScript } from "../../src/cli/completion/scripts.ts";
 
 export const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
+export const UNITS = ["kvorum.service", "kvorum-tasks.service"];
 const FILE = 0o644;
 const PROGRAM = 0o755;
 
@@ -14,6 +15,8 @@ export function putProgram(folder: string): void {
   const [{ files }] = JSON.parse(listed) as readonly [{ readonly files: readonly { readonly path: string }[] }];
   for (const { path } of files) put(join(folder, path), join(ROOT, path));
   execFileSync(process.execPath, [join(ROOT, "scripts/image-packages.mjs"), folder]);
+  for (const path of filesBelow(join(folder, "node_modules"))) chmodSync(join(folder, "node_modules", path), FILE);
+  for (const name of filesBelow(join(ROOT, "packaging/libexec"))) put(join(folder, "libexec", name), join(ROOT, "packaging/libexec", name));
   put(join(folder, "runtime/node"), process.execPath);
   put(join(folder, "runtime/LICENSE"), nodeLicence());
 }

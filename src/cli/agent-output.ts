@@ -1,11 +1,14 @@
-import type { RuntimeConfig } from "../config/index.ts";
+import type { RunningAgent } from "../node/index.ts";
 
 /** What an agent tells about itself when it has started. The layout is Consul's, since people and scripts read it; -1 is what it does not serve. */
 export function banner(
-  config: RuntimeConfig,
-  { version, compatVersion, nodeId }: { readonly version: string; readonly compatVersion: string; readonly nodeId: string },
+  { config, id: nodeId, identity }: Pick<RunningAgent, "config" | "id" | "identity">,
+  { version, compatVersion }: { readonly version: string; readonly compatVersion: string },
 ): string {
-  const { ports, tls } = config;
+  const { ports } = config;
+  // Without TLS settings of its own, a swarm node uses mutual TLS with the cluster's certificate.
+  const usesSwarmTls = identity !== undefined && !config.tls.autoEncrypt && !config.tls.verifyIncoming && !config.tls.verifyOutgoing;
+  const tls = usesSwarmTls ? { ...config.tls, verifyIncoming: true, verifyOutgoing: true } : config.tls;
   const rows: readonly (readonly [string, string])[] = [
     ["Version", `'${compatVersion}' (Kvorum ${version})`],
     ["Node ID", `'${nodeId}'`],

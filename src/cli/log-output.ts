@@ -1,6 +1,8 @@
 import { messageOf } from "../base/errors.ts";
 import type { RuntimeConfig } from "../config/index.ts";
+import type { LogLevel } from "../platform/index.ts";
 import type { Terminal } from "./command.ts";
+import { isJournalStream, withPriority } from "./journald.ts";
 import { LogFile } from "./log-file.ts";
 
 /**
@@ -10,6 +12,7 @@ import { LogFile } from "./log-file.ts";
 export class LogOutput {
   readonly #terminal: Terminal;
   readonly #file: LogFile | undefined;
+  readonly #isJournal: boolean;
   #held: string[] | undefined = [];
 
   constructor(
@@ -17,22 +20,24 @@ export class LogOutput {
     { file, rotateBytes, rotateMs, rotateMaxFiles }: Pick<RuntimeConfig["log"], "file" | "rotateBytes" | "rotateMs" | "rotateMaxFiles">,
   ) {
     this.#terminal = terminal;
+    this.#isJournal = isJournalStream(1, terminal.env);
     const onFault = (error: unknown): void => terminal.error(`==> Cannot write the log file: ${messageOf(error)}`);
     const rotation = { bytes: rotateBytes, ms: rotateMs, maxFiles: rotateMaxFiles };
     this.#file = file === "" ? undefined : new LogFile(file.endsWith("/") ? `${file}kvorum.log` : file, { onFault, rotation });
   }
 
-  readonly write = (text: string): void => {
+  readonly write = (text: string, level: LogLevel = "info"): void => {
     this.#file?.write(text);
-    if (this.#held === undefined) this.#terminal.write(indented(text));
-    else this.#held.push(text);
+    const line = this.#isJournal ? withPriority(indented(text), level) : indented(text);
+    if (this.#held === undefined) this.#terminal.write(line);
+    else this.#held.push(line);
   };
 
   /** Prints what was held back; from now on lines are printed as they come. */
   release(): void {
     const held = this.#held ?? [];
     this.#held = undefined;
-    for (const text of held) this.#terminal.write(indented(text));
+    for (const text of held) this.#terminal.write(text);
   }
 
   async close(): Promise<void> {

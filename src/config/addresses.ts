@@ -17,6 +17,18 @@ export interface Addresses {
   readonly taggedAddresses: Readonly<Record<string, string>>;
 }
 
+/** The file in the data directory that holds the advertise address of the previous run. */
+export const LAST_ADDRESS_FILE = "advertise-addr";
+
+/** Host-local bridges of Docker, Podman and CNI. */
+const CONTAINER_BRIDGE = /^(docker\d+|docker_gwbridge|br-[0-9a-f]{12}|(cni-)?podman\d+|cni\d+)$/;
+
+export interface AddressHost {
+  readonly interfaces: ListInterfaces;
+  /** Returns the address that an agent with this data directory advertised in its previous run. */
+  readonly lastAddress?: (dataDir: string) => string | undefined;
+}
+
 export function readPorts(from: Reader): Ports {
   const port = (name: string): number => {
     const value = from.number(`ports.${name}`, -1);
@@ -36,11 +48,12 @@ export function readPorts(from: Reader): Ports {
 }
 
 /** Settles every address: templates filled in, names refused, defaults derived. Throws `ConfigError`; gathers the rest in `from`. */
-export function readAddresses(from: Reader, ports: Ports, interfaces: ListInterfaces): Addresses {
+export function readAddresses(from: Reader, ports: Ports, host: AddressHost): Addresses {
+  const { interfaces } = host;
   const bindAddr = bindAddress(from, interfaces);
   const clientAddrs = from.has("client_addr") ? expand(from, "client_addr", interfaces) : [];
   if (clientAddrs.some((address) => address.startsWith("unix://"))) from.errors.push("client_addr cannot be a unix socket");
-  const advertiseAddr = advertiseAddress(from, bindAddr, interfaces);
+  const advertiseAddr = advertiseAddress(from, bindAddr, host);
   const advertiseAddrWan = advertiseWan(from, advertiseAddr, interfaces);
   if (from.string("addresses.dns").includes("unix://")) throw new ConfigError("DNS address cannot be a unix socket");
   if (from.has("addresses.grpc")) expand(from, "addresses.grpc", interfaces);
@@ -72,7 +85,8 @@ function bindAddress(from: Reader, interfaces: ListInterfaces): string {
   return bare(address);
 }
 
-function advertiseAddress(from: Reader, bindAddr: string, interfaces: ListInterfaces): string {
+function advertiseAddress(from: Reader, bindAddr: string, host: AddressHost): string {
+  const { interfaces } = host;
   const byFamily = [4, 6].map((family) => singleAddress(from, `advertise_addr_ipv${family}`, interfaces));
   const given = singleAddress(from, "advertise_addr", interfaces) ?? byFamily[bindAddr.includes(":") ? 1 : 0];
   if (given !== undefined) {
@@ -80,7 +94,7 @@ function advertiseAddress(from: Reader, bindAddr: string, interfaces: ListInterf
     return given;
   }
   if (!isAnyAddress(bindAddr)) return bindAddr;
-  return detected(from, bindAddr, interfaces);
+  return detected(from, bindAddr, host);
 }
 
 function advertiseWan(from: Reader, lan: string, interfaces: ListInterfaces): string {
@@ -90,9 +104,9 @@ function advertiseWan(from: Reader, lan: string, interfaces: ListInterfaces): st
   return given ?? lan;
 }
 
-function detected(from: Reader, bindAddr: string, interfaces: ListInterfaces): string {
+function detected(from: Reader, bindAddr: string, { interfaces, lastAddress }: AddressHost): string {
   if (bindAddr === "0.0.0.0") {
-    const found = privateAddresses(interfaces);
+    const found = candidateAddresses(interfaces, lastAddress?.(from.string("data_dir")));
     const [first, second] = found;
     const loopback = onlyLoopback(interfaces);
     if (loopback !== undefined) {
@@ -106,6 +120,18 @@ function detected(from: Reader, bindAddr: string, interfaces: ListInterfaces): s
   const found = fillAddress('{{ GetPublicInterfaces | include "type" "IPv6" | limit 1 | attr "address" }}', interfaces);
   if (found === "") throw new ConfigError("No public IPv6 address found: please configure one with 'bind' and/or 'advertise'");
   return found;
+}
+
+/**
+ * Narrows the private addresses to those that the agent could mean. An interface that appears later,
+ * such as a bridge for the agent's own containers or a VPN, must not prevent the next start.
+ */
+function candidateAddresses(interfaces: ListInterfaces, last: string | undefined): readonly NetInterface[] {
+  const all = privateAddresses(interfaces);
+  const external = all.filter(({ name }) => !CONTAINER_BRIDGE.test(name));
+  const candidates = external.length > 0 ? external : all;
+  const previous = candidates.find(({ address }) => address === last);
+  return previous === undefined ? candidates : [previous];
 }
 
 /** The IPv4 address of a machine without a network; `undefined`: it has one. */

@@ -1,7 +1,7 @@
 import type { LogLevel } from "../platform/index.ts";
 import { accessConfig } from "./access.ts";
 import { fillAddressLists } from "./address-lists.ts";
-import { readAddresses, readPorts } from "./addresses.ts";
+import { type AddressHost, readAddresses, readPorts } from "./addresses.ts";
 import { agentSettings } from "./agent.ts";
 import { auditSinks } from "./audit.ts";
 import { autoConfig, checkAutoConfig } from "./auto-config.ts";
@@ -11,7 +11,6 @@ import { dnsConfig } from "./dns.ts";
 import { keysWithEffect } from "./effects.ts";
 import { engineSettings } from "./engine.ts";
 import { gossipSettings } from "./gossip.ts";
-import type { ListInterfaces } from "./interfaces.ts";
 import { joinHostPort } from "./ip.ts";
 import { mergeSettings } from "./merge.ts";
 import { Reader } from "./reader.ts";
@@ -26,9 +25,8 @@ import { tlsSettings } from "./tls.ts";
 import { checkDistinct, checkOpenFiles, checkServerPort, remarks, validate } from "./validate.ts";
 
 /** What a configuration needs to know of the machine. */
-export interface Host {
+export interface Host extends AddressHost {
   readonly hostName: () => string;
-  readonly interfaces: ListInterfaces;
   /** Files that this process may have open at once; `undefined`: not known. */
   readonly openFilesMax?: () => number | undefined;
 }
@@ -56,7 +54,7 @@ export function buildConfig({
   const datacenter = from.string("datacenter").toLowerCase();
   const contentPath = `/${from.string("ui_content_path").replace(/^\/+|\/+$/g, "")}/`.replace("//", "/");
   const ports = readPorts(from);
-  const addresses = readAddresses(from, ports, host.interfaces);
+  const addresses = readAddresses(from, ports, host);
   const gossip = gossipSettings(from, { ports, places: addresses, interfaces: host.interfaces, devMode, server: from.bool("server") });
   const config = assemble(from, { devMode, nodeName, datacenter, contentPath, ports, addresses, gossip });
   validate(from, { devMode, nodeName, datacenter, contentPath });

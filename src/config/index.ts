@@ -1,4 +1,5 @@
 export type { AccessConfig, AgentTokens } from "./access.ts";
+export { LAST_ADDRESS_FILE } from "./addresses.ts";
 export type { AutoConfig, AutoConfigAuthorization } from "./auto-config.ts";
 export { buildConfig, type Host } from "./build.ts";
 export { debugConfig } from "./debug-config.ts";

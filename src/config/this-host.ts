@@ -2,13 +2,18 @@ import { readFileSync } from "node:fs";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { hostname, networkInterfaces } from "node:os";
 import { fileError } from "../base/file-error.ts";
+import { LAST_ADDRESS_FILE } from "./addresses.ts";
 import type { Host } from "./build.ts";
 import type { NetInterface } from "./interfaces.ts";
 import type { ConfigFiles } from "./load.ts";
 import { quietAddresses, readNetTables } from "./quiet-interfaces.ts";
 
 /** This machine, as far as a configuration asks. */
-export const thisHost: Host = { hostName: hostname, interfaces: listInterfaces, openFilesMax };
+export const thisHost: Host = { hostName: hostname, interfaces: listInterfaces, openFilesMax, lastAddress };
+
+function lastAddress(dataDir: string): string | undefined {
+  return dataDir === "" ? undefined : textOf(`${dataDir}/${LAST_ADDRESS_FILE}`)?.trim();
+}
 
 /** Configuration files of this machine. */
 export const diskFiles: ConfigFiles = {

@@ -62,6 +62,8 @@ export interface NodeOptions {
   readonly readConfig?: () => Promise<RuntimeConfig>;
   /** Called when the configuration begins to be read anew; what it gives is disposed when that is over. */
   readonly onReload?: (() => Disposable) | undefined;
+  /** Called after each reload with its error, or with `undefined` on success. */
+  readonly onReloaded?: ((error: unknown) => Promise<void>) | undefined;
   /** Where checks find the Docker Engine, as `DOCKER_HOST` has it; its usual socket when nothing is said. */
   readonly dockerHost?: string | undefined;
   /** What raft drives; the state itself when nothing is said. A simulation looks on from between the two. */

@@ -22,7 +22,17 @@ export interface Reloaded {
  * the next start, as in Consul. Rejects with `config` when it is at fault: then everything stays as it was, unless it is definitions of services and checks
  * that are at fault; those alone are passed over then.
  */
-export async function reload({ config, readConfig, platform, onReload, encryption }: NodeOptions, { live, security, interfaces }: Reloaded): Promise<void> {
+export async function reload(options: NodeOptions, reloaded: Reloaded): Promise<void> {
+  try {
+    await applyConfig(options, reloaded);
+  } catch (error) {
+    await options.onReloaded?.(error);
+    throw error;
+  }
+  await options.onReloaded?.(undefined);
+}
+
+async function applyConfig({ config, readConfig, platform, onReload, encryption }: NodeOptions, { live, security, interfaces }: Reloaded): Promise<void> {
   if (readConfig === undefined) return;
   using _told = onReload?.();
   const { logger } = platform.log;

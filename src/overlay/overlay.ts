@@ -33,6 +33,8 @@ export interface OverlayOptions {
   readonly logger: Logger;
   /** Where it keeps what it knows of the engine's networks. */
   readonly folder: string;
+  /** Where the plugin listens, if the agent cannot write to Docker's plugin directory. */
+  readonly socketFolder?: string | undefined;
   /** Of this process, as its own system sees it. */
   readonly processId: number;
 }
@@ -109,7 +111,7 @@ export class Overlay {
     await overlay.#kernel.makeNamespace(NAMESPACE);
     scope.use(await overlay.#kernel.pinNamespace(NAMESPACE, options.processId));
     for (const part of [overlay.virtualAddresses, overlay.#deviceReconciler, overlay.#tunnelReconciler]) scope.use(part);
-    await files.makeFolder(SOCKET_FOLDER);
+    await files.makeFolder(options.socketFolder ?? SOCKET_FOLDER);
     const calls = {
       "Plugin.Activate": () => ACTIVATED,
       ...networkDriver({
@@ -123,7 +125,7 @@ export class Overlay {
       }),
       ...addressDriver(overlay.#addresses),
     };
-    const path = `${SOCKET_FOLDER}/${DRIVER}.sock`;
+    const path = `${options.socketFolder ?? SOCKET_FOLDER}/${DRIVER}.sock`;
     await relieveStandIn(path);
     const server = await servePlugin(path, calls, options.logger);
     scope.defer(() => {

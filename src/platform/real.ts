@@ -41,7 +41,7 @@ export interface RealPlatformOptions {
     /** One JSON object a line instead of Consul's text. */
     readonly json?: boolean;
     /** Gets each line with its line end. Must not throw. */
-    readonly write: (text: string) => void;
+    readonly write: (text: string, level: LogLevel) => void;
   };
   /** Gets who changed what, each record with its line end. Must not throw. */
   readonly audit?: ((text: string) => void) | undefined;
@@ -82,7 +82,7 @@ export interface RealPlatform extends Platform {
 export function realPlatform(scope: Scope, options: RealPlatformOptions): RealPlatform {
   const log = new RealLogHub(realClock, "agent");
   const format = options.log.json === true ? formatLogJson : formatLogLine;
-  const listen = (level: LogLevel): Disposable => log.listen(level, (line) => options.log.write(`${format(line)}\n`));
+  const listen = (level: LogLevel): Disposable => log.listen(level, (line) => options.log.write(`${format(line)}\n`, line.level));
   let printing = listen(options.log.level);
   scope.defer(() => printing[Symbol.dispose]());
 

@@ -23,7 +23,10 @@ export async function overlayHere(scope: Scope, { platform, environment, dataDir
   const overlayScope = scope.use(new Scope());
   try {
     const folder = dataDir === "" ? join(tmpdir(), "kvorum-overlay") : dataDir;
-    return await Overlay.open(overlayScope, { platform, logger, folder, processId: environment.processId });
+    // The packaged unit links Docker's plugin directory, which only root can enter, to this one.
+    const runtimeDir = environment.userId === 0 ? undefined : environment.env["KVORUM_RUNTIME_DIR"];
+    const socketFolder = runtimeDir ? join(runtimeDir, "plugins") : undefined;
+    return await Overlay.open(overlayScope, { platform, logger, folder, socketFolder, processId: environment.processId });
   } catch (error) {
     // No failure of overlay networks may keep the store or the node's other tasks from starting.
     passBugs(error);

@@ -1,5 +1,6 @@
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { passBugs } from "../base/assert.ts";
 import { KvorumError } from "../base/errors.ts";
 import type { Scope } from "../base/scope.ts";
 import type { RuntimeConfig } from "../config/index.ts";
@@ -61,6 +62,8 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
   const { config, ownBackend: backend } = agent;
   const folder = folderOf(config, environment.userId);
   await platform.files.makeFolder(folder, { private: true });
+  // Removing the package finds this node's containers and secrets by this ID.
+  await platform.privateFiles.write(join(folder, "swarm-node-id"), Buffer.from(nodeId), { mode: 0o600, uid: -1, gid: -1 }).catch(passBugs);
   const registrations = new TaskRegistrations(agent, { clock: platform.clock, logger });
   overlay?.follow(scope, {
     nodeId,

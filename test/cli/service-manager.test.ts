@@ -97,9 +97,11 @@ describe("under systemd", { timeout: 120_000 }, () => {
 
   it("the unit is one that systemd takes", (t) => {
     if (!isThere("systemd-analyze")) return cannotRun(t, "systemd-analyze (the unit)", { installable: false });
-    const { stderr } = spawnSync("systemd-analyze", ["verify", join(ROOT, "packaging/kvorum.service")], { encoding: "utf8" });
+    const { stderr } = spawnSync("systemd-analyze", ["verify", ...["kvorum.service", "kvorum-tasks.service"].map((unit) => join(ROOT, "packaging", unit))], {
+      encoding: "utf8",
+    });
     assert.deepEqual(
-      stderr.split("\n").filter((line) => /kvorum\.service:\d+:/.test(line)), // what else it says is that kvorum is not installed here
+      stderr.split("\n").filter((line) => /kvorum(-tasks)?\.service:\d+:/.test(line)), // what else it says is that kvorum is not installed here
       [],
     );
   });

@@ -80,12 +80,12 @@ describe("a configuration at fault", () => {
 
   it("names the interfaces and addresses that could be meant, and what to write for each", async () => {
     const at = (name: string, address: string) => ({ name, address, family: 4 as const, prefixLength: 16, loopback: false, defaultRoute: false });
-    const several = [...ONE_INTERFACE, at("docker0", "172.17.0.1"), at("eth1", "10.9.9.9"), at("eth1", "10.9.9.10")];
+    const several = [...ONE_INTERFACE, at("docker0", "172.18.0.1"), at("wg0", "172.17.0.1"), at("eth1", "10.9.9.9"), at("eth1", "10.9.9.10")];
     const error = await server({}, several).catch((fault: unknown) => fault);
     assert.ok(error instanceof Error);
     assert.deepEqual(error.message.split("\n").slice(2), [
       `  10.1.2.3 (eth0): -bind='{{ GetInterfaceIP "eth0" }}'`,
-      `  172.17.0.1 (docker0): -bind='{{ GetInterfaceIP "docker0" }}'`,
+      `  172.17.0.1 (wg0): -bind='{{ GetInterfaceIP "wg0" }}'`,
       "  10.9.9.9 (eth1): -bind=10.9.9.9",
       "  10.9.9.10 (eth1): -bind=10.9.9.10",
     ]);

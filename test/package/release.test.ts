@@ -57,6 +57,18 @@ describe("a release", () => {
     await agent.terminate();
   });
 
+  it("contains no build scripts or native modules for another C library", (t) => {
+    if (!existsSync("/usr/bin/dpkg-deb")) return cannotRun(t, "dpkg-deb (the Debian package)", { installable: false });
+    const modules = execFileSync("dpkg-deb", ["--contents", made(".deb")], { encoding: "utf8" })
+      .split("\n")
+      .filter((line) => line.includes("/node_modules/"));
+    assert(modules.some((line) => line.endsWith(".node")));
+    assert.deepEqual(
+      modules.filter((line) => /^-..x|musl/.test(line)),
+      [],
+    );
+  });
+
   it("installs on a Debian without Node, and goes again", (t) => {
     if (missingForDebian !== undefined) return cannotRun(t, `${missingForDebian} (installing the package for Debian)`, { installable: false });
     const root = join(folder, "root");
@@ -65,15 +77,36 @@ describe("a release", () => {
     const dpkg = (...words: readonly string[]): string => execFileSync("dpkg", [`--root=${root}`, ...words], { encoding: "utf8", stdio: "pipe" });
 
     dpkg("--install", made(".deb"));
-    for (const name of ["lib/systemd/system/kvorum.service", "share/man/man1/kvorum.1", "share/bash-completion/completions/kvorum"])
+    for (const name of [
+      "lib/systemd/system/kvorum.service",
+      "lib/systemd/system/kvorum-tasks.service",
+      "share/man/man1/kvorum.1.gz",
+      "share/bash-completion/completions/kvorum",
+    ])
       assert(existsSync(join(root, "usr", name)), name);
     assert.match(inside("kvorum", "version"), /^Kvorum v\d/);
     assert.match(inside("kvorum", "validate", "/etc/kvorum"), /^Configuration is valid!$/m);
     assert.equal(inside("stat", "-c", "%U %a", "/var/lib/kvorum", "/etc/kvorum/kvorum.hcl"), "kvorum 750\nroot 640\n");
 
+    for (const unit of ["kvorum.service", "kvorum-tasks.service"]) {
+      const text = readFileSync(join(root, "usr/lib/systemd/system", unit), "utf8");
+      for (const [, program = ""] of text.matchAll(/^Exec\w+=[-+]*(\S+)/gm)) inside("test", "-x", program);
+    }
+
+    inside("chmod", "600", "/etc/kvorum/kvorum.hcl");
+    dpkg("--install", made(".deb"));
+    assert.equal(inside("stat", "-c", "%a", "/etc/kvorum/kvorum.hcl"), "600\n", "an upgrade keeps the administrator's permissions");
+    inside("mv", "/etc/kvorum/kvorum.hcl", "/etc/kvorum/server.hcl");
+    dpkg("--install", made(".deb"));
+
+    const enabled = "/etc/systemd/system/multi-user.target.wants";
+    inside("mkdir", "-p", enabled);
+    inside("ln", "-s", "/usr/lib/systemd/system/kvorum.service", enabled);
     dpkg("--remove", "kvorum");
-    assert(existsSync(join(root, "etc/kvorum/kvorum.hcl")) && existsSync(join(root, "var/lib/kvorum")), "settings and data stay");
+    assert.match(inside("ls", enabled), /kvorum.service/);
+    assert(existsSync(join(root, "etc/kvorum/server.hcl")) && existsSync(join(root, "var/lib/kvorum")), "settings and data stay");
     dpkg("--purge", "kvorum");
+    assert.doesNotMatch(inside("ls", enabled), /kvorum.service/);
     assert(!existsSync(join(root, "etc/kvorum")) && !existsSync(join(root, "var/lib/kvorum")) && !existsSync(join(root, "usr/lib/kvorum")));
   });
 });

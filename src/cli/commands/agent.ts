@@ -18,12 +18,15 @@ import {
 import { consulVersion, metricOptions, StartEnded, type StopReason, version } from "../../node/index.ts";
 import { dumpMetricsOnSignal, realPlatform } from "../../platform/index.ts";
 import { type AgentProcess, startAgentProcess } from "../../swarm/index.ts";
+import { AgentFiles } from "../agent-files.ts";
 import { banner, suggestions } from "../agent-output.ts";
 import { openAuditLog } from "../audit-log.ts";
 import type { Command, Terminal } from "../command.ts";
 import type { FlagSpec, Flags } from "../flags.ts";
+import { withErrorPriority } from "../journald.ts";
 import { LogOutput } from "../log-output.ts";
 import { ServiceManager } from "../service-manager.ts";
+import { StartupSignals } from "../startup-signals.ts";
 
 /** The flags of `agent` as the command line reads them; `validate` and the help take them from here too. */
 export const AGENT_FLAG_SPECS: readonly FlagSpec[] = [...AGENT_FLAGS, ...OWN_FLAGS].map(({ name, kind, help }) => ({
@@ -40,7 +43,7 @@ export const agent: Command = {
   help: "Starts an agent and runs until it is interrupted. A server keeps a copy of the store and takes part in its elections.",
   flags: AGENT_FLAG_SPECS,
   flagFault: (message) => `==> error parsing flags: ${message}`,
-  run: runAgent,
+  run: (flags, terminal) => runAgent(flags, withErrorPriority(terminal)),
 };
 
 async function runAgent(flags: Flags, terminal: Terminal): Promise<number> {
@@ -81,11 +84,8 @@ async function serve({ config, read, terminal }: Serving): Promise<number> {
   const manager = new ServiceManager(process.env, (error) =>
     platform.log.logger.warn("Cannot tell systemd how the agent is doing", { error: messageOf(error) }),
   );
-  const ending = platform.signals.onSignal((signal) => {
-    if (signal === "SIGHUP") return;
-    ending[Symbol.dispose](); // or no later signal would have the system's own effect
-    manager.stopping();
-  });
+  const signals = new StartupSignals(platform.signals, () => manager.stopping());
+  const files = new AgentFiles(terminal.env, platform.log.logger);
   let running: AgentProcess;
   try {
     const dockerHost = terminal.env["DOCKER_HOST"];
@@ -93,7 +93,23 @@ async function serve({ config, read, terminal }: Serving): Promise<number> {
     const environment = { env: terminal.env, workingFolder: workingFolder(), userId: process.getuid?.() ?? 0, processId: process.pid };
     const onReload = (): Disposable => manager.reloading();
     const { interfaces } = thisHost;
-    running = scope.use(await startAgentProcess({ platform, readConfig: read, onReload, dockerHost, dataDir, dataKeyFile, engine, interfaces, environment }));
+    const onReloaded = (error: unknown): Promise<void> => files.recordReload(error);
+    running = scope.use(
+      await startAgentProcess({
+        platform: { ...platform, signals },
+        readConfig: read,
+        onReload,
+        onReloaded,
+        dockerHost,
+        dataDir,
+        dataKeyFile,
+        engine,
+        interfaces,
+        environment,
+      }),
+    );
+    signals.markStarted();
+    await files.recordStart({ ...running.agent.config, dataDir });
     await writePid(config.pidFile, scope);
   } catch (error) {
     log.release();
@@ -101,7 +117,7 @@ async function serve({ config, read, terminal }: Serving): Promise<number> {
     terminal.error(`==> Error starting agent: ${messageOf(error)}`);
     return 1;
   }
-  terminal.print(banner(config, { version, compatVersion: consulVersion, nodeId: running.agent.id }));
+  terminal.print(banner(running.agent, { version, compatVersion: consulVersion }));
   terminal.print("==> Log data will now stream in as it occurs:\n");
   log.release();
   terminal.print("==> Kvorum agent running!");

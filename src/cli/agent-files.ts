@@ -1,0 +1,46 @@
+import { rename, rm, symlink, writeFile } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { messageOf } from "../base/errors.ts";
+import { LAST_ADDRESS_FILE, type RuntimeConfig } from "../config/index.ts";
+import type { Logger } from "../platform/index.ts";
+import type { Terminal } from "./command.ts";
+
+/** Writes the small files through which the agent informs its next run and its systemd units. */
+export class AgentFiles {
+  /** Set by the packaged unit. */
+  readonly #runtimeDir: string | undefined;
+  readonly #logger: Logger;
+
+  constructor(env: Terminal["env"], logger: Logger) {
+    this.#runtimeDir = env["KVORUM_RUNTIME_DIR"] || undefined;
+    this.#logger = logger;
+  }
+
+  /** Records a detected advertise address, and links the data directory for the tasks' unit. */
+  async recordStart({ dataDir, bindAddr, advertiseAddr }: RuntimeConfig): Promise<void> {
+    if (dataDir === "") return;
+    if (bindAddr === "0.0.0.0") {
+      await this.#replace(join(dataDir, LAST_ADDRESS_FILE), (path) => writeFile(path, `${advertiseAddr}\n`, { mode: 0o600, flush: true }));
+    }
+    if (this.#runtimeDir !== undefined) await this.#replace(join(this.#runtimeDir, "data"), (path) => symlink(resolve(dataDir), path));
+  }
+
+  /** Reports the result of a reload to `systemctl reload`. The file is empty on success. */
+  async recordReload(error: unknown): Promise<void> {
+    if (this.#runtimeDir === undefined) return;
+    const text = error === undefined ? "" : `Cannot reload the configuration: ${messageOf(error)}\n`;
+    await this.#replace(join(this.#runtimeDir, "reload-result"), (path) => writeFile(path, text, { mode: 0o600 }));
+  }
+
+  /** Replaces a file atomically. Logs a failure, because the agent works without these files. */
+  async #replace(path: string, create: (temporary: string) => Promise<void>): Promise<void> {
+    const temporary = `${path}.new`;
+    try {
+      await rm(temporary, { force: true });
+      await create(temporary);
+      await rename(temporary, path);
+    } catch (error) {
+      this.#logger.warn("Cannot write a file", { path, error: messageOf(error) });
+    }
+  }
+}

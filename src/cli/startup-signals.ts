@@ -1,0 +1,42 @@
+import type { Signals, StopSignal } from "../platform/index.ts";
+
+/**
+ * Remembers a stop signal that arrives during startup, and replays it to each startup step that
+ * subscribes later. Without this, a signal between two steps would be lost.
+ */
+export class StartupSignals implements Signals {
+  readonly #source: Signals;
+  #pending: StopSignal | undefined;
+  #isStarting = true;
+
+  /** Calls `onStop` for the first stop signal, whenever it arrives. */
+  constructor(source: Signals, onStop: () => void) {
+    this.#source = source;
+    const subscription = source.onSignal((signal) => {
+      if (signal === "SIGHUP") return;
+      // A second signal keeps its default effect if no other listener is left.
+      subscription[Symbol.dispose]();
+      this.#pending = signal;
+      onStop();
+    });
+  }
+
+  onSignal(listener: (signal: StopSignal) => void): Disposable {
+    const subscription = this.#source.onSignal(listener);
+    let missed = this.#isStarting ? this.#pending : undefined;
+    queueMicrotask(() => {
+      if (missed !== undefined) listener(missed);
+    });
+    return {
+      [Symbol.dispose]() {
+        missed = undefined;
+        subscription[Symbol.dispose]();
+      },
+    };
+  }
+
+  /** Ends the replay. The running agent listens by itself from now on. */
+  markStarted(): void {
+    this.#isStarting = false;
+  }
+}

@@ -1,0 +1,53 @@
+import { execFile, execFileSync } from "node:child_process";
+import { chmodSync, chownSync, copyFileSync, cpSync, mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { ROOT } from "../house/files.ts";
+import { freeLoopback } from "./addresses.ts";
+import { RunningProgram, removeFolder, scratchFolder } from "./processes.ts";
+import { until } from "./until.ts";
+
+const NOBODY = 65_534;
+const isRoot = process.getuid?.() === 0;
+/** Changing the user clears the parent-death signal, so setpriv sets it again. */
+const DROP_PRIVILEGES = isRoot ? ["setpriv", `--reuid=${NOBODY}`, `--regid=${NOBODY}`, "--clear-groups", "--pdeathsig=KILL", "--"] : [];
+
+/** A dev agent and a shell, both without root. If the tests run as root, they run as `nobody`. */
+export class OrdinaryUser implements AsyncDisposable {
+  readonly uid = isRoot ? NOBODY : (process.getuid?.() ?? 0);
+  readonly #home = scratchFolder("user");
+  #env: Readonly<Record<string, string>> = {};
+  #agent: RunningProgram | undefined;
+  address = "";
+
+  /** Starts the agent as `npm start` does, with additional flags. */
+  async start(...flags: readonly string[]): Promise<void> {
+    const home = this.#home;
+    // The checkout and Node may be in a directory that only root can enter.
+    for (const name of ["bin", "dist", "package.json"]) cpSync(join(ROOT, name), join(home, name), { recursive: true });
+    execFileSync(process.execPath, [join(ROOT, "scripts/image-packages.mjs"), home]);
+    mkdirSync(join(home, "runtime"));
+    copyFileSync(process.execPath, join(home, "runtime/node"));
+    if (isRoot) chownSync(home, NOBODY, NOBODY);
+    chmodSync(home, 0o755);
+    this.address = `${await freeLoopback()}.1`;
+    const path = `${home}/bin:${home}/runtime:/usr/bin:/bin`;
+    this.#env = { HOME: home, TMPDIR: home, XDG_RUNTIME_DIR: "", PATH: path, KVORUM_HTTP_ADDR: `${this.address}:8500` };
+    const agentArgs = ["agent", "-dev", "-ui", `-bind=${this.address}`, `-client=${this.address}`, ...flags];
+    const [command = "", ...args] = [...DROP_PRIVILEGES, "/bin/sh", "-c", 'cd && exec bin/kvorum "$@"', "sh", ...agentArgs];
+    this.#agent = new RunningProgram({ command, args, logFile: join(home, "log"), env: this.#env });
+    await until("the node is ready", async () => (await this.run("kvorum node ls")).includes("Ready"));
+  }
+
+  /** Runs a shell command that must succeed, and returns its output. */
+  async run(script: string): Promise<string> {
+    const [command = "", ...args] = [...DROP_PRIVILEGES, "/bin/sh", "-ec", script];
+    const { stdout } = await promisify(execFile)(command, args, { cwd: this.#home, env: this.#env, timeout: 120_000 });
+    return stdout;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#agent?.terminate(60_000);
+    removeFolder(this.#home);
+  }
+}

@@ -36,6 +36,13 @@ export function validate(
   checkNodeMeta(from);
   const id = from.string("node_id");
   if (id !== "" && !UUID.test(id)) throw new ConfigError(`node_id ${JSON.stringify(id)} is not a UUID`);
+  for (const cidr of from.strings("http_config.allow_admin_from")) {
+    if (parseCidr(cidr) === undefined) from.errors.push(`http_config.allow_admin_from: invalid cidr: ${cidr}`);
+  }
+  for (const host of from.strings("http_config.allowed_hosts")) {
+    if (!/^(\*|(\*\.)?[\w-]+(\.[\w-]+)*\.?)$/.test(host))
+      from.errors.push(`http_config.allowed_hosts: ${JSON.stringify(host)} is not a host name: omit the scheme, port and path`);
+  }
   for (const cidr of from.strings("http_config.allow_write_http_from")) {
     if (parseCidr(cidr) === undefined) from.errors.push(`allow_write_http_from: invalid cidr: ${cidr}`);
   }

@@ -1,7 +1,9 @@
 import type { IncomingMessage } from "node:http";
 import { KvorumError } from "../base/errors.ts";
+import { authorizeCaller, type Privilege } from "../callers/index.ts";
 import { EventLog } from "./events/log.ts";
 import type { EngineApiContext } from "./own.ts";
+import { targetOf } from "./target.ts";
 
 /** As on the HTTP API. Docker's command line sends it when `HttpHeaders` in its `config.json` has it. */
 export const TOKEN_HEADER = "x-consul-token";
@@ -9,11 +11,29 @@ export const TOKEN_HEADER = "x-consul-token";
 /** Files and terminals of containers, which `GET` opens too. What is mounted into one may be anything of the machine. */
 const OPENS_CONTAINERS = /\/containers\/.+\/(archive|export|attach\/ws)$/;
 
+/** The privileges of the routes that do not simply need `engine`. */
+const PRIVILEGES: ReadonlyMap<string, readonly Privilege[]> = new Map([
+  ["GET /_ping", ["client"]],
+  ["HEAD /_ping", ["client"]],
+  ["GET /version", ["client"]],
+  ["POST /swarm/unlock", ["client"]],
+  ["POST /swarm/init", ["engine", "enroll"]],
+  ["POST /swarm/join", ["engine", "enroll"]],
+]);
+
 /** The context in which a request is answered: the cluster is asked with the request's token, where it has one. */
 export function contextOf(context: EngineApiContext, { headers }: IncomingMessage): EngineApiContext {
   const token = headers[TOKEN_HEADER];
   const { port } = context;
   return typeof token !== "string" || token === "" || port.withToken === undefined ? context : { ...context, port: port.withToken(token) };
+}
+
+/** Rejects with `permission-denied` unless the client may send this request to the listener. */
+export async function checkCaller({ port }: EngineApiContext, request: IncomingMessage): Promise<void> {
+  if (port.callers === undefined) return;
+  const route = `${request.method} ${targetOf(request.url ?? "/").path}`;
+  const token = String(request.headers[TOKEN_HEADER] ?? "");
+  for (const privilege of PRIVILEGES.get(route) ?? ["engine"]) await authorizeCaller(port.callers(), { request, token, privilege });
 }
 
 /** Refuses what the token may not ask of this node's engine: rule `host`, `read` to look and `write` for all else. Rejects with `permission-denied`. */

@@ -39,7 +39,11 @@ export async function swarmInfo(port: SwarmPort, version: string): Promise<JsonO
     Error: error,
     RemoteManagers: remote.length === 0 ? null : remote,
   };
-  return whyNotManager(local) === undefined && state === "active" ? { ...shown, ...(await clusterInfo(port, version)) } : shown;
+  if (whyNotManager(local) !== undefined || state !== "active") return shown;
+  const cluster = await clusterInfo(port, version);
+  if (local.warning === undefined) return { ...shown, ...cluster };
+  const others = Array.isArray(cluster["Warnings"]) ? cluster["Warnings"] : [];
+  return { ...shown, ...cluster, Warnings: [...others, `WARNING: ${local.warning}`] };
 }
 
 /** Counts and settings, or why there are none: `docker info` has to answer without a leader too. */

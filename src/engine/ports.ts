@@ -1,3 +1,4 @@
+import type { CallerPolicy } from "../callers/index.ts";
 import type { ClusterEvent, EngineRequest, EngineResponse, LogSource, ProgrammedNetwork, TaskLogOptions, TaskLogs } from "../model/index.ts";
 
 /** The swarm as this node sees it: what `GET /info` tells of it without asking anybody. */
@@ -11,6 +12,8 @@ export interface LocalSwarm {
   /** Whether this node is a manager, so that it may be asked about the cluster. */
   readonly manager: boolean;
   readonly error: string;
+  /** Shown by `docker info` on a manager. */
+  readonly warning?: string | undefined;
   /** Managers this node knows of, itself included, with the port that `swarm join` uses. */
   readonly managers: readonly { readonly nodeId: string; readonly address: string }[];
 }
@@ -21,6 +24,8 @@ export interface LocalSwarm {
  */
 export interface SwarmPort {
   state(): LocalSwarm;
+  /** Who may use this listener. Omitted: every caller. */
+  callers?(): CallerPolicy;
   /** The same, asking with another access token than the agent's own. Missing: there is no access control. */
   withToken?(token: string): SwarmPort;
   /** Rejects with `permission-denied` where the token may not look at containers of this node, or do anything with them. Missing: it may. */

@@ -9,7 +9,7 @@ import { askCluster, isOfCluster, MEMBERSHIP_ROUTES, whyNotManager } from "./clu
 import { isCreate, withResolvers } from "./create-container.ts";
 import { serveEvents } from "./events/serve.ts";
 import { faultAnswer } from "./faults.ts";
-import { checkHost, contextOf, withVisibleEngine, withVisibleEvents } from "./host-access.ts";
+import { checkCaller, checkHost, contextOf, withVisibleEngine, withVisibleEvents } from "./host-access.ts";
 import { FACTS_TIMEOUT_MS } from "./limits.ts";
 import { isOfLogs, serveLogs } from "./logs/serve.ts";
 import { answerNetworks, isOfNetworks } from "./networks.ts";
@@ -35,6 +35,7 @@ export async function serve(api: EngineApiContext, request: IncomingMessage, res
   const facts = (await context.engine?.facts()) ?? OWN_FACTS;
   const manner = { facts, version: target.version };
   try {
+    await checkCaller(context, request);
     if (isAnsweredHere(method, target.path)) {
       const refused = wrongVersion(target, facts);
       const answer = refused ?? (await answered(context, { ...target, facts, request, response }));
@@ -48,7 +49,7 @@ export async function serve(api: EngineApiContext, request: IncomingMessage, res
     context.logger.debug("Cannot answer", { method, path: target.path, error: messageOf(error) });
     if (response.headersSent) response.destroy();
     // the cluster can be asked while the engine is away
-    else if (target.path === "/_ping") sendPing(response);
+    else if (target.path === "/_ping" && faultAnswer(error).status !== 403) sendPing(response);
     else send(response, faultAnswer(error), manner);
   }
   if (asGet(method) !== "GET" || response.statusCode === 403) await audit(context, request, { method, path: target.path, status: response.statusCode });

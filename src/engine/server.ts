@@ -5,7 +5,7 @@ import { messageOf } from "../base/errors.ts";
 import { validateDockerHost } from "../docker/index.ts";
 import { type Clock, keepAlive, type Platform } from "../platform/index.ts";
 import { EventLog } from "./events/log.ts";
-import { checkHost, contextOf } from "./host-access.ts";
+import { checkCaller, checkHost, contextOf } from "./host-access.ts";
 import { CLOSE_GRACE_MS, HEAD_TIMEOUT_MS, MAX_HEAD_BYTES } from "./limits.ts";
 import { listen } from "./listen.ts";
 import { NodeEngine } from "./node-engine.ts";
@@ -80,6 +80,7 @@ async function takeOver(
 ): Promise<void> {
   client.socket.on("error", (error) => context.logger.debug("Client of the engine has gone", { error: messageOf(error) }));
   try {
+    await checkCaller(context, request);
     await checkHost(contextOf(context, request), request.method ?? "GET", targetOf(request.url ?? "/").path);
     if (!client.socket.destroyed) tunnel(address, request, client);
   } catch (error) {

@@ -1,10 +1,12 @@
-import { ALLOW_ALL } from "../acl/index.ts";
+import { ALLOW_ALL, authorizerOf } from "../acl/index.ts";
 import { KvorumError } from "../base/errors.ts";
 import { promised, type Soon } from "../base/later.ts";
+import { authorizeCaller, isAdministrator, type Privilege } from "../callers/index.ts";
 import type { Answer } from "./answer.ts";
 import type { Call } from "./call.ts";
 import { guardedAgent } from "./guarded-agent.ts";
 import type { AccessPort } from "./ports.ts";
+import { privilegeOf } from "./privileges.ts";
 import type { Route, RouteContext } from "./route.ts";
 
 /** Of an agent without access control. */
@@ -18,8 +20,27 @@ export const OPEN_ACCESS: AccessPort = {
 /** What the agent answers by itself; all else the servers decide. */
 const OWN = ["/v1/agent/", "/v1/event/", "/debug/"];
 
-/** Lets a route answer, what is the agent's own only as far as the token of the request goes. */
+/** Runs a route after authorizing its caller and, for the agent's own routes, its token. */
 export function handle(route: Route, call: Call, context: RouteContext): Soon<Answer> {
+  const privilege = privilegeOf(route, call);
+  return privilege === undefined ? handleWithAcls(route, call, context) : handlePrivileged(route, call, context, privilege);
+}
+
+const WITHOUT_HOST_RULE = authorizerOf([{ named: [], whole: { host: "deny" } }], "allow");
+
+async function handlePrivileged(route: Route, call: Call, context: RouteContext, privilege: Privilege): Promise<Answer> {
+  const { callers, agent, config } = context;
+  const { request } = call.source;
+  if (callers === undefined) return promised(handleWithAcls(route, call, context));
+  if (request === undefined) throw new KvorumError("permission-denied", "Permission denied: cannot identify the caller");
+  await authorizeCaller(callers, { request, privilege, token: call.token });
+  // A script check runs as the agent's user, who is an administrator.
+  const deniesScripts = privilege === "registration" && callers.runsScriptChecks && !(await isAdministrator(callers, request));
+  const allowed = deniesScripts ? { ...context, agent: guardedAgent(agent, WITHOUT_HOST_RULE, config.nodeName) } : context;
+  return promised(handleWithAcls(route, call, allowed));
+}
+
+function handleWithAcls(route: Route, call: Call, context: RouteContext): Soon<Answer> {
   if (!context.config.accessControl || !isOwn(route)) return route.handle(call, context);
   return handleGuarded(route, call, context);
 }

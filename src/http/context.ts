@@ -25,11 +25,11 @@ function extraHeaders({ responseHeaders, translateWanAddrs }: HttpConfig): reado
 }
 
 /** Throws `config` when a network in the configuration cannot be read. */
-export function httpContext({ backend, agent, access = OPEN_ACCESS, cache, config, platform }: Omit<HttpOptions, "listenAddresses">): HttpContext {
+export function httpContext({ backend, agent, access = OPEN_ACCESS, callers, cache, config, platform }: Omit<HttpOptions, "listenAddresses">): HttpContext {
   const table = new RouteTable(ROUTES);
   const clientLimits = new ClientLimits(config.clientLimits, platform);
   return {
-    routeContext: { backend, agent, access, may: ALLOW_ALL, cache, config, platform, log: platform.log.logger.named("http"), routes: ROUTES },
+    routeContext: { backend, agent, access, may: ALLOW_ALL, callers, cache, config, platform, log: platform.log.logger.named("http"), routes: ROUTES },
     table,
     gate: new Gate(config, clientLimits),
     clientLimits,

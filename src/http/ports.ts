@@ -1,5 +1,6 @@
 import type { Authorizer } from "../acl/index.ts";
 import type { JsonValue } from "../base/json.ts";
+import type { CallerPolicy } from "../callers/index.ts";
 import type {
   AgentMember,
   Backend,
@@ -222,6 +223,8 @@ export interface HttpOptions {
   readonly agent: AgentPort;
   /** Everybody may do everything when nothing is said. */
   readonly access?: AccessPort | undefined;
+  /** Who may use privileged routes. Omitted: every caller. */
+  readonly callers?: CallerPolicy | undefined;
   /** None: `cached` is passed over. */
   readonly cache?: ReadCachePort | undefined;
   readonly config: HttpConfig;

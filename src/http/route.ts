@@ -6,7 +6,7 @@ import type { Call } from "./call.ts";
 import type { AccessPort, HttpConfig, HttpOptions } from "./ports.ts";
 
 /** What routes may ask: the store through the backend, the agent through its port. */
-export type RouteContext = Pick<HttpOptions, "backend" | "agent" | "cache" | "config" | "platform"> & {
+export type RouteContext = Pick<HttpOptions, "backend" | "agent" | "callers" | "cache" | "config" | "platform"> & {
   readonly access: AccessPort;
   /** What the token of the request may do, of routes that the agent answers by itself. */
   readonly may: Authorizer;

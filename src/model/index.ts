@@ -22,7 +22,7 @@ export { instanceFault, isAnyAddress, listed, metaFault, nodeFault, serviceFault
 export type * from "./session.ts";
 export * from "./shapes.ts";
 export { changesOf, heldIn, usedBy, withChanges, withDelta } from "./swarm/assignment-changes.ts";
-export type * from "./swarm/calls.ts";
+export * from "./swarm/calls.ts";
 export * from "./swarm/capabilities.ts";
 export { type ExpansionContext, expandContainerSpec, expandPayload, taskName } from "./swarm/expand.ts";
 export type { ExplainedTask, Explanation, RebalancePlan, VolumeRelease } from "./swarm/explanation.ts";

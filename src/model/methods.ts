@@ -202,6 +202,8 @@ export const METHODS = {
   "Swarm.JoinVersion": read({ nodeId: text }, gives<string>()),
   /** Certificates of the authorities that agents believe, the one that signs first. */
   "Swarm.Authorities": read({}, gives<readonly string[]>()),
+  /** Whether the cluster is restricted. Servers that predate this reject with `not-found`. */
+  "Swarm.Restricted": read({}, gives<boolean>()),
   /** Another access token for the agent of a node. The one that asks stays good until it is given back by `Acl.Logout`. */
   "Swarm.RenewToken": write({ nodeId: text }, gives<NodeAccess>()),
   /** What tasks have written, for the session of a reader. `isWanted` false: nobody reads it any more. Waits while the reader is slow. */

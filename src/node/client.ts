@@ -4,6 +4,7 @@ import { oneAtATime } from "../base/one-at-a-time.ts";
 import { Scope } from "../base/scope.ts";
 import type { Backend } from "../model/index.ts";
 import { Rpc } from "../rpc/index.ts";
+import { buildCallerPolicy } from "./access/caller-policy.ts";
 import { ownTokenOn } from "./access/tokened.ts";
 import { type AgentIdentity, AgentSecurity } from "./agent-security.ts";
 import { keepRenewedIdentity } from "./auto-config.ts";
@@ -126,6 +127,7 @@ function describe(
     },
     backend,
     ...ownTokenOn(options.config, backend),
+    callers: buildCallerPolicy(options, backend),
     pools,
     knownServers: () => servers.size,
     get identity() {

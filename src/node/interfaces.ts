@@ -67,6 +67,7 @@ export async function openInterfaces(agent: RunningNode | RunningClient, options
       backend: outer,
       agent: port,
       access: backends.access,
+      callers: agent.callers,
       cache,
       config: httpConfig(config),
       platform,

@@ -1,5 +1,6 @@
 import type { LocalAgent } from "../agent/index.ts";
 import type { NodeId } from "../base/ids.ts";
+import type { CallerPolicy } from "../callers/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { Gossip } from "../gossip/index.ts";
 import type { HttpServer, SwarmMember } from "../http/index.ts";
@@ -72,6 +73,8 @@ export interface NodeOptions {
   readonly orchestrator?: OrchestratorFactory | undefined;
   /** The certificate that its swarm gave to this agent; it is used where the configuration asks for no TLS between agents of its own. */
   readonly identity?: AgentIdentity | undefined;
+  /** Set if `swarm init` or `swarm join` made this agent a node, or if it awaits the unlock key. */
+  readonly swarmState?: "member" | "locked" | undefined;
   /** What HTTP asks about this agent's place in a swarm. */
   readonly swarm?: SwarmMember | undefined;
   /** Called on SIGINT, SIGTERM or a request to leave, while servers are reachable. Must not reject. */
@@ -97,6 +100,8 @@ export interface RunningAgent extends AsyncDisposable {
   readonly tokens: OwnTokens;
   /** `undefined` where access control is off. */
   readonly access: HostAccess | undefined;
+  /** Who may use privileged routes on this agent's listeners. */
+  readonly callers: CallerPolicy;
   /** As `backend`, for what the agent does by itself: with its own token, where access control is on. */
   readonly ownBackend: Backend;
   readonly id: NodeId;

@@ -9,9 +9,12 @@ import { type RaftNode, startRaft } from "../raft/index.ts";
 import { Rpc } from "../rpc/index.ts";
 import { createServer, type Server, type ServerSettings, StateHub } from "../server/index.ts";
 import { DataEncryption, forgetPeersFile } from "../storage/index.ts";
+import { buildCallerPolicy } from "./access/caller-policy.ts";
+import { guardPeers } from "./access/peer-guard.ts";
+import { aclsDenyByDefault } from "./access/restriction.ts";
 import { ownTokenOn, withToken } from "./access/tokened.ts";
 import type { OwnTokens } from "./access/tokens.ts";
-import { AgentSecurity } from "./agent-security.ts";
+import { AgentSecurity, SWARM_DOMAIN } from "./agent-security.ts";
 import { announceCluster, announceLeader, announceRestore } from "./announcements.ts";
 import { giveCertificates } from "./certificate-signer.ts";
 import { startClient } from "./client.ts";
@@ -71,6 +74,8 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
     stopping.checkpoint();
     const hub = new StateHub(platform);
     security.attach(rpc);
+    const usesSwarmCertificates = (): boolean => security.identity !== undefined && security.current.domain === SWARM_DOMAIN;
+    scope.use(guardPeers(rpc, { state: hub.state, aclsDenyByDefault: aclsDenyByDefault(config), usesSwarmCertificates }));
     const introductions = await Introductions.open(config, platform.clock);
     scope.use(giveCertificates({ config, platform, rpc, security, state: hub.state, introductions }));
     const raft = scope.use(await joinRaft(options, { storage, rpc, hub, stopping }));
@@ -118,7 +123,7 @@ interface Parts {
 }
 
 function serve(
-  { config, platform, orchestrator }: NodeOptions,
+  { config, platform, orchestrator, identity }: NodeOptions,
   { storage, rpc, hub, raft, pools, replicationToken }: Omit<Parts, "server" | "stopping" | "security"> & { readonly replicationToken: () => string },
 ): Server {
   const { datacenter } = config;
@@ -127,7 +132,7 @@ function serve(
       ? undefined
       : new Datacenters({ pools, datacenter, rpc, platform, holdMs: config.rpcHoldTimeoutMs, defaultWaitMs: config.defaultQueryTimeMs });
   return createServer({
-    settings: serverSettings(config, { id: storage.id, files: platform.files, replicationToken }),
+    settings: { ...serverSettings(config, { id: storage.id, files: platform.files, replicationToken }), usesSwarmCertificates: identity !== undefined },
     platform,
     raft,
     rpc,
@@ -256,6 +261,7 @@ function describe(options: NodeOptions, parts: Parts): Described {
     },
     backend,
     ...own,
+    callers: buildCallerPolicy(options, backend, hub.state),
     pools,
     raft,
     state: hub.state,

@@ -111,6 +111,7 @@ function decide(
     : asMember(context, cluster, admission);
   if (newcomer) refuseTakenId(known, admission, role);
   const own = newcomer ? undefined : known[0];
+  if (!newcomer && own === undefined && role === "manager" && cluster.restricted === true) requireVoter(context, admission);
   if (own === undefined) {
     const node = newNode(context, { ...admission, agentName }, role);
     return { node, changes: [...known.map(({ id }) => removal(id)), { table: "nodes", seen: 0, put: node }] };
@@ -146,6 +147,12 @@ function asMember(context: OrchestratorContext, cluster: ClusterRow, { agentId }
   const member = context.members().find(({ id, status }) => id === agentId && status === "alive");
   if (member === undefined) throw new KvorumError("unavailable", "This agent is not yet known as a member");
   return { role: member.server ? "manager" : "worker", agentName: member.name };
+}
+
+/** Any node can gossip that it is a server, but only one with a manager's certificate gets a vote. */
+function requireVoter(context: OrchestratorContext, { agentId }: Admission): void {
+  if (context.members().some(({ id, voter }) => id === agentId && voter)) return;
+  throw new KvorumError("unavailable", "This server is not yet a voting member of the cluster");
 }
 
 function nodesOfAgents(view: SwarmView, agentIds: ReadonlySet<string>): ReadonlyMap<string, readonly NodeRow[]> {

@@ -4,7 +4,7 @@ import type { OrchestratorContext } from "../server/index.ts";
 import { DEFAULT_SPEC, firstNetworks } from "./api/index.ts";
 
 /** What `swarm init` decides once for the life of the cluster. */
-export type ClusterOptions = Partial<Pick<ClusterRow, "defaultAddressPools" | "subnetSize" | "dataPathPort" | "authority" | "joinSecrets">>;
+export type ClusterOptions = Partial<Pick<ClusterRow, "defaultAddressPools" | "subnetSize" | "dataPathPort" | "authority" | "joinSecrets" | "restricted">>;
 
 /** Writes the cluster's row, and the networks that it begins with, when there is none. Rejects as `context.write` does. */
 export async function foundCluster(context: OrchestratorContext, options: ClusterOptions): Promise<void> {
@@ -18,6 +18,7 @@ export async function foundCluster(context: OrchestratorContext, options: Cluste
     defaultAddressPools: options.defaultAddressPools ?? ["10.0.0.0/8"],
     subnetSize: options.subnetSize ?? 24,
     dataPathPort: options.dataPathPort ?? 4789,
+    ...(options.restricted === true && { restricted: true }),
     unlockKey: "",
   };
   await context.write([{ table: "clusters", seen: 0, put: cluster }, ...firstNetworks(random)], { whole: true });

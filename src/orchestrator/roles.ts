@@ -15,7 +15,8 @@ export function followRoles(context: OrchestratorContext, term: Scope): void {
     using nodes = new NodeWatch(context, wake.call);
     while (!signal.aborted) {
       using _store = context.onceChanged(wake.call);
-      const changes = planRoles(nodes.look(context.view()), nodes.members);
+      const view = context.view();
+      const changes = planRoles(nodes.look(view), nodes.members, view.cluster?.restricted === true);
       if (changes.length === 0) await wake.sleep(Number.POSITIVE_INFINITY);
       else if (!(await written(context, changes))) {
         nodes.lookAgain();
@@ -38,11 +39,13 @@ async function written({ write, logger }: OrchestratorContext, changes: readonly
 }
 
 /** An agent that became something else without being asked was started that way by its operator: this is then what its node shall be. */
-function planRoles(nodes: readonly NodeRow[], members: ReadonlyMap<string, Member>): readonly SwarmChange[] {
+function planRoles(nodes: readonly NodeRow[], members: ReadonlyMap<string, Member>, isRestricted: boolean): readonly SwarmChange[] {
   return nodes.flatMap((node) => {
     const agent = members.get(node.agentId);
     const role = agent?.server === true ? "manager" : "worker";
     if (agent?.status !== "alive" || role === node.observedRole) return [];
+    // Any node can gossip that it is a server, and the role in its row decides its next certificate.
+    if (isRestricted && role === "manager" && node.spec.Role !== "manager" && !agent.voter) return [];
     return [{ table: "nodes" as const, seen: node.modifyIndex, put: withRole(node, role) }];
   });
 }

@@ -1,6 +1,7 @@
 export { untilAligned } from "./aligned.ts";
 export { realClock } from "./clock.ts";
 export { ConnectError } from "./connect-error.ts";
+export { type ConnectionOwner, connectionOwner, REPORTS_CONNECTION_OWNERS } from "./connection-owner.ts";
 export { nextCronTime } from "./cron.ts";
 export { anyStrength, codeOf, dialFault, formatAddress, type HostPort, parseAddress } from "./dial/index.ts";
 export { goAddress } from "./go-address.ts";

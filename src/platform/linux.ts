@@ -12,6 +12,7 @@ export const SO_REUSEADDR = 2;
 export const SO_RCVBUF = 8;
 export const SO_KEEPALIVE = 9;
 export const SO_LINGER = 13;
+export const SO_PEERCRED = 17;
 export const MSG_NOSIGNAL = 0x4000;
 export const MSG_DONTWAIT_NOSIGNAL = 0x4040;
 export const SHUT_WR = 1;

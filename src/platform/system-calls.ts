@@ -7,6 +7,7 @@ export interface SystemCalls {
   readonly close: (fd: number) => number;
   readonly bind: (fd: number, address: Uint8Array, bytes: number) => number;
   readonly setsockopt: (fd: number, level: number, name: number, value: Uint8Array, bytes: number) => number;
+  readonly getsockopt: (fd: number, level: number, name: number, value: Uint8Array, bytes: Uint8Array) => number;
   readonly sendto: (fd: number, data: Uint8Array, bytes: number, flags: number, address: Uint8Array, addressBytes: number) => number;
   readonly recvmmsg: (fd: number, messages: bigint, count: number, flags: number, timeout: null) => number;
   readonly sendmmsg: (fd: number, messages: bigint, count: number, flags: number) => number;
@@ -55,6 +56,7 @@ async function load(): Promise<SystemCalls | undefined> {
       close: libc.func("int close(int)"),
       bind: libc.func("int bind(int, const void *, uint32_t)"),
       setsockopt: libc.func("int setsockopt(int, int, int, const void *, uint32_t)"),
+      getsockopt: libc.func("int getsockopt(int, int, int, void *, void *)"),
       sendto: libc.func("intptr_t sendto(int, const void *, size_t, int, const void *, uint32_t)"),
       recvmmsg: libc.func("int recvmmsg(int, void *, unsigned int, int, void *)"),
       sendmmsg: libc.func("int sendmmsg(int, void *, unsigned int, int)"),

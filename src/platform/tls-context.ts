@@ -23,6 +23,8 @@ export interface TlsPeer {
   readonly name: string;
   /** Why the certificate is not believed; `undefined`: it is. */
   readonly fault: string | undefined;
+  /** Start of the certificate's validity, in milliseconds since 1970. */
+  readonly validFrom?: number;
   /** Whether the certificate is for this DNS name. */
   isFor(name: string): boolean;
 }
@@ -143,6 +145,7 @@ function peerOf(socket: TLSSocket, grace: Grace): TlsPeer {
   return {
     name: /^CN=(.*)$/m.exec(leaf.subject)?.[1] ?? leaf.subjectAltName ?? leaf.serialNumber,
     fault: endedLately(leaf, grace) ? undefined : trustFault(socket, leaf),
+    validFrom: Date.parse(leaf.validFrom),
     isFor: (name) => leaf.checkHost(name) !== undefined,
   };
 }

@@ -1,6 +1,7 @@
 import http from "node:http";
 import { withBrackets } from "../base/bare-ipv6.ts";
 import { KvorumError, messageOf } from "../base/errors.ts";
+import { markAsHealthCheck } from "./connection-owner.ts";
 import { Deadline } from "./deadline.ts";
 import { codeOf, DialFault, type DialLimits, dialFault, dialUrl, rootOf, tlsFault } from "./dial/index.ts";
 import { WEB_HEAD_MAX_BYTES, WEB_REDIRECTS_MAX } from "./limits.ts";
@@ -50,6 +51,7 @@ async function once(request: WebRequest, deadline: number): Promise<Outcome> {
 async function exchange(request: WebRequest, url: URL, limits: DialLimits): Promise<Outcome> {
   const { identity, skipVerify = false, socketPath } = request;
   const connection = socketPath === undefined ? await dialUrl(url, { identity, skipVerify }, limits) : undefined;
+  if (connection !== undefined) markAsHealthCheck(connection.socket);
   const headers = [...withHost(request.headers, url), ...(connection?.proxy?.headers ?? [])];
   return new Promise((resolve, reject) => {
     const sent = http.request({

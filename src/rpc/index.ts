@@ -4,5 +4,5 @@ export type { Hello, Purpose } from "./hello.ts";
 export type { Callee, RpcCallOptions, RpcOptions } from "./options.ts";
 export { ConnectionLostError } from "./remote-error.ts";
 export { Rpc } from "./rpc.ts";
-export type { RpcSecurity } from "./security.ts";
+export type { PeerGuard, RpcPeer, RpcSecurity } from "./security.ts";
 export type { CertificateSigner, SignedCertificate, SigningRequest } from "./signing.ts";

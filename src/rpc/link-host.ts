@@ -23,7 +23,7 @@ export interface LinkHost<L> {
   readonly helloTimeoutMs: number;
   self(purpose: Purpose): Hello;
   /** Whoever answers calls that come on such a connection; `undefined` while this server starts. */
-  handler(purpose: Purpose): Backend | undefined;
+  handler(link: L): Backend | undefined;
   /** A text when whoever is at the other end has no business here. */
   refuse(hello: Hello, link: L): string | undefined;
   sign(request: unknown, caller: TlsPeer | undefined): Promise<unknown>;

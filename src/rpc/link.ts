@@ -65,7 +65,7 @@ export class Link {
       meters,
       logger,
       remote,
-      handler: () => host.handler(this.purpose),
+      handler: () => host.handler(this),
       restriction: () => this.#restriction,
       sign: (request) => host.sign(request, this.#peer),
       fail: (error) => this.fail(error),

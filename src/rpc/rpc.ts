@@ -17,7 +17,7 @@ import { LinkTable } from "./link-table.ts";
 import { type RpcMeters, rpcMeters } from "./meters.ts";
 import type { Callee, RpcCallOptions, RpcOptions } from "./options.ts";
 import { Peers } from "./peers.ts";
-import { callerFault, mayAskForCertificate, PLAIN, type RpcSecurity } from "./security.ts";
+import { callerFault, mayAskForCertificate, type PeerGuard, PLAIN, type RpcPeer, type RpcSecurity } from "./security.ts";
 import { type CertificateSigner, decodeSigningRequest, SIGN_CERTIFICATE, type SignedCertificate, type SigningRequest, signTimeoutMs } from "./signing.ts";
 
 /**
@@ -43,6 +43,7 @@ export class Rpc implements AsyncDisposable {
   #encoded: { readonly message: unknown; readonly bytes: Uint8Array } | undefined;
   #handler: Backend | undefined;
   #guests: Backend | undefined;
+  #guard: PeerGuard | undefined;
   #raft: { readonly handler: (from: NodeId, message: unknown) => void; readonly onUnreachable: (id: NodeId) => void } | undefined;
 
   private constructor(options: RpcOptions) {
@@ -78,7 +79,7 @@ export class Rpc implements AsyncDisposable {
       logger: this.#logger,
       meters: this.#meters,
       self: (purpose) => ({ ...this.self, purpose }),
-      handler: (purpose) => (purpose === "cluster" ? this.#handler : this.#guests),
+      handler: (link) => this.#handlerFor(link),
       refuse: (hello, link) => this.#refuse(hello, link),
       sign: async (request, caller) => this.#signer(decodeSigningRequest(request), caller),
       opened: (link, hello) => this.#opened(link, hello),
@@ -126,6 +127,23 @@ export class Rpc implements AsyncDisposable {
   serve(handler: Backend, guests: Backend = handler): void {
     this.#handler = handler;
     this.#guests = guests;
+  }
+
+  /** Applies the guard to all further handshakes and calls. */
+  guard(guard: PeerGuard): void {
+    this.#guard = guard;
+  }
+
+  /** Closes the connections to the matching peers. Calls in flight on them fail. */
+  disconnect(matches: (peer: RpcPeer) => boolean, reason: string): void {
+    for (const link of this.#links.all())
+      if (link.hello !== undefined && matches({ hello: link.hello, certificate: link.peer })) link.fail(new KvorumError("unavailable", reason));
+  }
+
+  #handlerFor({ purpose, hello, peer }: Link): Backend | undefined {
+    if (purpose === "cluster") return this.#handler;
+    if (this.#guests === undefined || this.#guard === undefined || hello?.purpose !== "client") return this.#guests;
+    return this.#guard.restrict(this.#guests, { hello, certificate: peer });
   }
 
   receive(handler: (from: NodeId, message: unknown) => void, onUnreachable: (id: NodeId) => void): void {
@@ -267,7 +285,7 @@ export class Rpc implements AsyncDisposable {
     const stranger = strangerFault(this.#options, hello, link.dialed?.purpose);
     if (stranger !== undefined) return stranger;
     const fault = link.dialed === undefined ? callerFault(this.#security, link.peer, hello) : undefined;
-    if (fault === undefined) return undefined;
+    if (fault === undefined) return this.#guard?.reject({ hello, certificate: link.peer });
     if (mayAskForCertificate(this.#security, link.peer, hello)) {
       link.restrict(fault);
       return undefined;

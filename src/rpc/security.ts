@@ -1,3 +1,4 @@
+import type { Backend } from "../model/index.ts";
 import type { TlsContext, TlsPeer } from "../platform/index.ts";
 import type { Hello } from "./hello.ts";
 
@@ -54,4 +55,19 @@ function faultOf({ name }: TlsPeer, why: string): string {
 /** Whether a caller that is turned away may stay to ask for a certificate. */
 export function mayAskForCertificate({ givesCertificates }: RpcSecurity, peer: TlsPeer | undefined, { purpose }: Hello): boolean {
   return givesCertificates && purpose === "client" && peer?.name === "";
+}
+
+/** The other end of a connection that has completed its handshake. */
+export interface RpcPeer {
+  readonly hello: Hello;
+  /** `undefined` without TLS. */
+  readonly certificate: TlsPeer | undefined;
+}
+
+/** Applies the cluster's own rules to peers that have passed the TLS checks. */
+export interface PeerGuard {
+  /** Returns why the connection must be closed at the handshake, or `undefined` to accept it. */
+  reject(peer: RpcPeer): string | undefined;
+  /** Returns the backend that handles a call from an agent that is not a server. */
+  restrict(backend: Backend, peer: RpcPeer): Backend;
 }

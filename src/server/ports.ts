@@ -77,6 +77,8 @@ export interface ServerSettings {
   readonly access?: AccessSettings;
   /** Which agents get their settings from this cluster (`auto_config.authorization`); none when nothing is said. */
   readonly introductions?: IntroductionRules | undefined;
+  /** Nodes authenticate with swarm certificates, so a removed node can no longer call servers. */
+  readonly usesSwarmCertificates?: boolean;
   /** `journal.keep_values`. Defaults to true. */
   readonly journalValues?: boolean;
 }

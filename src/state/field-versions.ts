@@ -27,6 +27,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "restore/keep": [2, "reject"],
 
   // Cluster
+  "clusters/restricted": [2, "reject"],
 
   // Nodes
   "nodes/status.code": [2, "keep"],

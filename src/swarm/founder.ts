@@ -40,7 +40,7 @@ export async function foundingMembership(request: FounderRequest): Promise<Found
     nodeId: "",
     datacenter,
     founds: true,
-    founding: { ...options, authority, joinSecrets: { worker: newSwarmId(random), manager: newSwarmId(random) } },
+    founding: { ...options, restricted: true, authority, joinSecrets: { worker: newSwarmId(random), manager: newSwarmId(random) } },
     servers: [],
     gossipKey: Buffer.from(random.bytes(GOSSIP_KEY_BYTES)).toString("base64"),
     identity,

@@ -150,7 +150,15 @@ async function begin(options: InnerOptions, state: MembershipState, { id }: { re
     return state === "locked" ? { ...config, dataDir: "" } : config;
   };
   const { identity = given?.identity, founding } = typeof state === "object" ? state : {};
-  return startAgent({ ...options, identity, config: await readConfig(), readConfig, orchestrator: (context) => createOrchestrator(context, founding) });
+  const swarmState = typeof state === "object" ? "member" : state === "locked" ? state : undefined;
+  return startAgent({
+    ...options,
+    identity,
+    swarmState,
+    config: await readConfig(),
+    readConfig,
+    orchestrator: (context) => createOrchestrator(context, founding),
+  });
 }
 
 /** What the servers say of an agent with `auto_config`; `undefined`: its own files and flags say everything. */

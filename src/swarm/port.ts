@@ -19,6 +19,7 @@ export function swarmPort(node: SwarmNode, token = ""): SwarmPort {
   const oneByOne = (run: () => Promise<EngineResponse>): Promise<EngineResponse> => answered(() => node.exclusively(run));
   return {
     state: () => node.state(),
+    callers: () => node.agent.callers,
     withToken: (other) => swarmPort(node, other),
     checkHost: async (access) => node.agent.access?.checkHost(token, access),
     checkSwarm: async (action) => node.agent.access?.checkSwarm(token, action),

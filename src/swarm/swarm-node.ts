@@ -11,6 +11,7 @@ import type { Overlay } from "../overlay/index.ts";
 import { type Clock, type Logger, pause, type Random, type RealPlatform } from "../platform/index.ts";
 import type { DataEncryption } from "../storage/index.ts";
 import { Traffic } from "../traffic/index.ts";
+import { accessWarning, logAccessWarning } from "./access-warning.ts";
 import { type ManagerAddresses, managerAddresses, split } from "./addresses.ts";
 import { endAutolock, followUnlockKey } from "./autolock.ts";
 import { Credentials } from "./credentials.ts";
@@ -109,6 +110,7 @@ export class SwarmNode implements AsyncDisposable {
       nodeAddress: split(this.addresses().advertise, "")[0],
       manager: this.manager,
       error: refused,
+      warning: accessWarning(this.agent, this.membership),
       managers: admitted?.managers ?? [],
     };
   }
@@ -237,6 +239,7 @@ export class SwarmNode implements AsyncDisposable {
         availability: this.membership?.availability ?? "active",
         onAdmitted: (admitted, work) => {
           this.#admission.accept(admitted);
+          scope.spawn("access warning", () => logAccessWarning(agent, this.membership, this.#logger));
           void this.#keep(admitted);
           if ("raft" in agent && encryption !== undefined) scope.use(followUnlockKey(agent, encryption, this.#logger));
           scope.use(this.#traffic.follow(trafficPort(agent, admitted.nodeId)));

@@ -121,6 +121,7 @@ const DEFAULTS: Required<Script> = {
   "Swarm.NameAttached": () => undefined,
   "Swarm.Detach": () => undefined,
   "Swarm.JoinVersion": () => ({ value: "", meta: META }),
+  "Swarm.Restricted": () => ({ value: false, meta: { index: 1, lastContactMs: 0, knownLeader: true } }),
   "Swarm.Authorities": () => ({ value: [], meta: META }),
   "Swarm.RenewToken": () => ({ secretId: "", joinVersion: "", defaultPolicy: "deny", needsKeyList: false }),
   "Swarm.Networks": () => ({ value: { dataPathPort: 4789, nodes: {}, networks: [], attachable: [] }, meta: META }),

@@ -116,6 +116,8 @@ export function configOf(number: number, changes: Partial<RuntimeConfig> = {}): 
       blockEndpoints: [],
       responseHeaders: {},
       allowWriteHttpFrom: [],
+      allowAdminFrom: [],
+      allowedHosts: [],
       useCache: true,
       unixSocket: { user: "", group: "", mode: "" },
       debug: false,

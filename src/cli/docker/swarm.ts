@@ -5,7 +5,7 @@ import { pause, TransportError } from "../../client/index.ts";
 import type { Flags } from "../flags.ts";
 import { secretOf } from "../input.ts";
 import type { DockerCall, DockerCommand } from "./command.ts";
-import type { EngineApi, EngineQuestion } from "./engine-api.ts";
+import { type EngineApi, type EngineQuestion, EngineRefusal } from "./engine-api.ts";
 import type { DockerFlag } from "./flags.ts";
 import { at, listIn, numberIn, objectIn, textIn } from "./json.ts";
 import { edited, editedPairs } from "./spec/edit.ts";
@@ -125,7 +125,7 @@ export const swarmJoinToken: DockerCommand = {
 export const swarmUpdate: DockerCommand = {
   usage: "swarm update [OPTIONS]",
   help: "Update the swarm",
-  flags: SETTINGS,
+  flags: [...SETTINGS, { name: "restrict-access", kind: "bool", help: "Let only root and the agent's user on a manager administer the swarm (true|false)" }],
   least: 0,
   most: 0,
   async run(call) {
@@ -133,6 +133,7 @@ export const swarmUpdate: DockerCommand = {
     const swarm = await api.object("/swarm");
     const before = at(swarm, "Spec.EncryptionConfig.AutoLockManagers") === true;
     await update(call, swarm, withSettings(objectIn(swarm, "Spec"), flags), {});
+    if (flags.has("restrict-access")) await restrictAccess(call, flags.bool("restrict-access"));
     terminal.print("Swarm updated.");
     if (flags.bool("autolock") && !before) await printUnlockKey(call);
     return 0;
@@ -239,6 +240,15 @@ function withSettings(spec: JsonObject, flags: Flags): JsonObject {
   const labels = grace === undefined ? {} : { "kvorum.restart-grace": formatDuration(grace) };
   const labelled = editedPairs(spec, "Labels", { add: labels, remove: [] });
   return given.reduce((all, [path, value]) => (value === undefined ? all : edited(all, path, value)), labelled);
+}
+
+async function restrictAccess({ api }: DockerCall, enabled: boolean): Promise<void> {
+  try {
+    await api.ask("POST", "/swarm/restrict", { query: { enabled: String(enabled) } });
+  } catch (error) {
+    if (!(error instanceof EngineRefusal) || error.status !== 404) throw error;
+    throw new BadRequestError("The leader does not support --restrict-access: upgrade all managers first");
+  }
 }
 
 async function update({ api }: DockerCall, swarm: JsonObject, spec: JsonObject, query: Readonly<Record<string, string>>): Promise<void> {

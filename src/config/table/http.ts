@@ -7,6 +7,20 @@ export const HTTP = {
     flag: "allow-write-http-from",
     shown: "AllowWriteHTTPFrom",
   }),
+  allowAdminFrom: texts(
+    "http_config.allow_admin_from",
+    "Networks (CIDR) whose clients may administer a restricted swarm, in addition to root and the agent's user.",
+    {
+      own: true,
+    },
+  ),
+  allowedHosts: texts(
+    "http_config.allowed_hosts",
+    "Further host names whose web pages may use privileged routes, such as `kvorum.example.com` or `*.example.com`.",
+    {
+      own: true,
+    },
+  ),
   useCache: bool("http_config.use_cache", "Follows `?cached`.", { default: true, shown: "HTTPUseCache" }),
   debug: bool("enable_debug", "Serves profiles under `/debug/pprof/`.", { inDev: true, shown: "EnableDebug" }),
   disableUnprintableCharFilter: bool("disable_http_unprintable_char_filter", "Lets keys be written whose names have control characters.", {

@@ -1,4 +1,3 @@
-import { isIP } from "node:net";
 import { KvorumError } from "../../base/errors.ts";
 import { type JsonValue, writeJson } from "../../base/json.ts";
 import { ANONYMOUS_SECRET, type EngineRequest, type EngineResponse } from "../../model/index.ts";
@@ -6,6 +5,7 @@ import { type Answer, bytesAnswer, emptyAnswer, jsonAnswer, metaHeaders } from "
 import { decodeBody, jsonBody } from "../body.ts";
 import type { Call } from "../call.ts";
 import { need } from "../guarded-agent.ts";
+import { enginePathOf } from "../privileges.ts";
 import { ask, readOptions, writeOptions } from "../reads.ts";
 import { asked, NO_BODY, pathPart, type Route, type RouteContext } from "../route.ts";
 
@@ -31,7 +31,7 @@ export const engineRoutes: readonly Route[] = (["GET", "POST", "DELETE"] as cons
       : []),
   ],
   body: method === "POST" ? jsonBody("As Docker's Engine API has it") : NO_BODY,
-  answers: { 200: "As Docker's Engine API has it; a refusal is an object with `message`", 403: "A web page of another site asks" },
+  answers: { 200: "As Docker's Engine API has it; a refusal is an object with `message`", 403: "The caller may not administer the swarm" },
   handle,
 }));
 
@@ -46,10 +46,9 @@ const WAITED: Readonly<Record<string, "Swarm.Services" | "Swarm.Tasks" | "Swarm.
 const PLACE = new Set(["/swarm/init", "/swarm/join", "/swarm/leave"]);
 
 async function handle(call: Call, context: RouteContext): Promise<Answer> {
-  if (call.method !== "GET") refuseStrangePages(call);
   const request: EngineRequest = {
     method: call.method,
-    path: `/${call.source.url.replace(/\?.*$/s, "").split("/").slice(3).join("/")}`,
+    path: enginePathOf(call),
     query: /\?(.*)$/s.exec(call.source.url)?.[1] ?? "",
     version: "1.41",
     body: call.body.length === 0 ? undefined : decodeBody(call.body, (value: JsonValue) => value, "invalid JSON: "),
@@ -94,17 +93,4 @@ async function tokenFor({ method, path }: EngineRequest, { token }: Call, { conf
 function shown({ status, body }: EngineResponse, headers: string[] = []): Answer {
   if (body instanceof Uint8Array) return jsonAnswer(body, headers, status);
   return body === undefined ? emptyAnswer(status) : jsonAnswer(writeJson(body as JsonValue), headers, status);
-}
-
-/**
- * A service runs programs: no web page that somebody happens to look at may make one. Browsers say which page asks; it has to be one of this very address, and a
- * name that leads to this machine only by its owner's DNS is none.
- */
-function refuseStrangePages(call: Call): void {
-  const origin = call.header("origin");
-  if (origin === "") return;
-  const host = call.header("host");
-  const name = host.replace(/:\d+$/, "").replace(/^\[|\]$/g, "");
-  if (origin.replace(/^https?:\/\//, "") !== host || !(isIP(name) !== 0 || name === "localhost"))
-    throw new KvorumError("permission-denied", `Pages of ${origin} may not change the cluster`);
 }

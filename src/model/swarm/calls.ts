@@ -47,6 +47,9 @@ export interface Assignments {
   readonly delta?: AssignmentDelta;
 }
 
+/** The assignments of a node that is not in the cluster. */
+export const NO_ASSIGNMENTS: Assignments = { node: undefined, tasks: [], secrets: [], configs: [], networks: [] };
+
 export interface AssignmentDelta {
   readonly since: number;
   /** New ones, and those of which something else is wanted. A status that the node has reported is no change. */

@@ -25,6 +25,8 @@ export interface ClusterRow extends Row {
   readonly unlockKey: string;
   /** Agents whose nodes were removed, by their ids, with the time: they are no nodes again until they join with a token. */
   readonly removedAgents?: Readonly<Record<string, number>>;
+  /** Only root and the agent's user on a manager, or an ACL token, may administer the cluster. */
+  readonly restricted?: boolean;
 }
 
 export interface AuthorityRotation {

@@ -8,6 +8,7 @@ import { createNetwork } from "./networks/create.ts";
 import { inspectNetwork, listNetworks, pruneNetworks, removeNetwork } from "./networks/read.ts";
 import { inspectNode, listNodes, removeNode, updateNode } from "./nodes.ts";
 import { previewRebalance, rebalance } from "./rebalance.ts";
+import { restrictSwarm } from "./restriction.ts";
 import { createService } from "./services/create.ts";
 import { inspectService, listServices, removeService } from "./services/read.ts";
 import { releaseSlots } from "./services/release.ts";
@@ -58,6 +59,7 @@ export const HANDLERS: Readonly<Record<string, Handler>> = {
   "POST /services/*/promote": promote,
   "POST /services/*/release": releaseSlots,
   "GET /services/*/versions": listVersions,
+  "POST /swarm/restrict": restrictSwarm,
   "GET /swarm/why": explainWhy,
   "GET /swarm/rebalance": previewRebalance,
   "POST /swarm/rebalance": rebalance,

@@ -12,6 +12,7 @@ export function grantsHostPrivileges(view: SwarmView, change: SwarmChange): bool
   if (change.table === "services") return usesHost(view, change.put.spec);
   // A manager holds the CA key and can schedule anything.
   if (change.table === "nodes") return change.put.spec.Role === "manager" && view.nodes.get(change.put.id)?.spec.Role !== "manager";
+  if (change.table === "clusters") return view.cluster?.restricted === true && change.put.restricted !== true;
   return false;
 }
 

@@ -101,7 +101,8 @@ export const removeNode: Handler = async (call) => {
 
 /** An agent that may still run, or run again, is no node until it joins with a token; one that has left is free to come back as it likes. */
 function banned({ context, view: { cluster } }: Call, node: NodeRow): readonly SwarmChange[] {
-  if (cluster === undefined || hasLeft(node)) return [];
+  // A node that left may have kept its certificate, so a restricted swarm bans it too.
+  if (cluster === undefined || (hasLeft(node) && cluster.restricted !== true)) return [];
   const others = Object.entries(cluster.removedAgents ?? {}).sort(([, a], [, b]) => b - a);
   const removedAgents = Object.fromEntries([[node.agentId, context.platform.clock.wall()], ...others.slice(0, MAX_REMOVED_AGENTS - 1)]);
   return [{ table: "clusters", seen: cluster.modifyIndex, put: { ...withoutTimes(cluster), removedAgents } }];

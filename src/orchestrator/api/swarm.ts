@@ -84,7 +84,7 @@ function isAsked({ query }: Call, name: string): boolean {
   return value;
 }
 
-function clusterOf({ cluster }: SwarmView): ClusterRow {
+export function clusterOf({ cluster }: SwarmView): ClusterRow {
   if (cluster === undefined) throw failure("rpc error: code = Unknown desc = The swarm is being founded. Try again in a moment.");
   return cluster;
 }

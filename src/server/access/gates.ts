@@ -95,6 +95,7 @@ export const GATES: { readonly [M in MethodName]: Gate<M> } = {
   "Swarm.Admit": OPEN, // by the secret of the join token
   "Swarm.JoinVersion": { enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write") },
   "Swarm.Authorities": OPEN, // TLS shows them to everybody
+  "Swarm.Restricted": OPEN,
   "Swarm.RenewToken": { enter: checkTokenRenewal },
   "Swarm.Assignments": { enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write") },
   "Swarm.Networks": { enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write") },

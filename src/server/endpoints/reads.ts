@@ -5,6 +5,7 @@ import {
   type InstancePage,
   type MethodName,
   type MethodsBy,
+  NO_ASSIGNMENTS,
   type Read,
   type RequestOf,
   type ResponseOf,
@@ -55,11 +56,19 @@ export const READS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "Acl.Read": readAcl,
   "Acl.Self": readOwnToken,
   "Acl.Resolve": readGrants,
-  "Swarm.Assignments": (state, { nodeId, changesOnly, held, options }, watch) =>
-    state.swarm.assignments(nodeId, watch, changesOnly === true ? options.minIndex : 0, held),
+  "Swarm.Assignments": (state, { nodeId, changesOnly, held, options }, watch) => {
+    const found = state.swarm.assignments(nodeId, watch, changesOnly === true ? options.minIndex : 0, held);
+    // Any caller may name a removed node, whose tasks and their secrets remain for a moment.
+    return found.value.node === undefined ? { ...found, value: NO_ASSIGNMENTS } : found;
+  },
   "Swarm.Authorities": (state, _request, watch) => {
     const { index, value: cluster } = state.swarm.cluster(watch);
     return { index, value: cluster === undefined ? [] : trustedAuthorities(cluster) };
+  },
+  "Swarm.Restricted": (state, _request, watch) => {
+    const { index, value: cluster } = state.swarm.cluster(watch);
+    // A swarm that is still being created will be restricted.
+    return { index, value: cluster === undefined || cluster.restricted === true };
   },
   "Swarm.JoinVersion": (state, { nodeId }, watch) => joinVersion(state, nodeId, watch),
   "Swarm.Networks": (state, { nodeId }, watch) => state.swarm.networksOf(nodeId, watch),

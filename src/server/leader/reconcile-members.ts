@@ -41,8 +41,11 @@ export class MemberReconciler {
   start(term: Scope): void {
     const { clock } = this.#context.platform;
     let nextWhole = 0;
+    let removed = this.#removedAgents();
     const look = (): void => {
-      const isWhole = clock.now() >= nextWhole;
+      const removedBefore = removed;
+      removed = this.#removedAgents();
+      const isWhole = clock.now() >= nextWhole || removed !== removedBefore;
       if (!isWhole && this.#heldBack.size === 0 && sameMembers(this.#context.members.members(), this.#seen)) return;
       if (isWhole) {
         this.#lookAtAll();
@@ -116,7 +119,14 @@ export class MemberReconciler {
     this.#context.meters.reconcile.observe(clock.now() - began);
   }
 
+  /** Returns the agents that may still gossip but can no longer maintain their catalog entries. */
+  #removedAgents(): Readonly<Record<string, number>> | undefined {
+    const { settings, state } = this.#context;
+    return settings.usesSwarmCertificates === true ? state.swarm.cluster().value?.removedAgents : undefined;
+  }
+
   async #one(member: Member, waiting: ReadonlySet<string>): Promise<void> {
+    if (this.#removedAgents()?.[member.id] !== undefined) return this.#gone(member.name);
     switch (member.status) {
       case "alive":
         return this.#alive(member);

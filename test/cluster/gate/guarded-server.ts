@@ -15,6 +15,12 @@ export const NODE = "web";
 export const COORDINATE = { Node: NODE, Coord: { Vec: [0, 0, 0, 0, 0, 0, 0, 0], Error: 1, Adjustment: 0, Height: 1 } };
 export const ENGINE_PORT = 2375;
 
+/** The objects and addresses that sample requests refer to. */
+export interface SampleTargets {
+  readonly server: Pick<ServerProcess, "address" | "serverAddress">;
+  readonly ids: GuardedServer["ids"];
+}
+
 export interface GuardedServer extends AsyncDisposable {
   readonly server: ServerProcess;
   readonly ids: Readonly<Record<"session" | "query" | "node" | "task", string>>;

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import type { Route } from "../../../src/http/route.ts";
 import { meshRoutes } from "../../../src/http/routes/mesh.ts";
-import { COORDINATE, type GuardedServer, NODE } from "./guarded-server.ts";
+import { COORDINATE, NODE, type SampleTargets } from "./guarded-server.ts";
 
 /** Routes that need no permission. */
 export const OPEN_ROUTES: ReadonlySet<string> = new Set([
@@ -41,13 +41,13 @@ const BODIES: readonly (readonly [path: RegExp, body: unknown])[] = [
 ];
 
 /** A valid request for a route, so that nothing but access control can refuse it. */
-export function sampleFor({ method, path }: Route, { ids, server }: GuardedServer): { readonly target: string; readonly body?: string } {
+export function sampleFor({ method, path }: Route, { ids, server }: SampleTargets): { readonly target: string; readonly body?: string } {
   const names: Readonly<Record<string, string>> = {
     ...ids,
     node: NODE,
     state: "any",
     path: "services",
-    of: "services",
+    of: "deployments",
     profile: "heap",
     address: server.address,
   };

@@ -1,5 +1,5 @@
 import type { MethodName } from "../../../src/model/index.ts";
-import { type GuardedServer, NODE } from "./guarded-server.ts";
+import { NODE, type SampleTargets } from "./guarded-server.ts";
 
 /** Methods that need no permission, or that carry a proof of their own. */
 export const OPEN_METHODS: ReadonlySet<MethodName> = new Set([
@@ -9,6 +9,7 @@ export const OPEN_METHODS: ReadonlySet<MethodName> = new Set([
   "Acl.Resolve",
   "Acl.Replication",
   "Swarm.Authorities",
+  "Swarm.Restricted",
   "Status.Leader",
   "Status.Peers",
   "Status.Server",
@@ -16,7 +17,7 @@ export const OPEN_METHODS: ReadonlySet<MethodName> = new Set([
 ]);
 
 /** One request that is valid for every method: a server ignores the members that a method does not have. */
-export function requestFor(method: MethodName, { ids, server }: GuardedServer): Readonly<Record<string, unknown>> {
+export function requestFor(method: MethodName, { ids, server }: SampleTargets): Readonly<Record<string, unknown>> {
   const { address } = server;
   const write = { verb: "set", key: "web", value: Buffer.from("x"), flags: 0 };
   return {
@@ -59,6 +60,7 @@ export function requestFor(method: MethodName, { ids, server }: GuardedServer): 
     },
     ...(method === "Session.Create" && { session: { ...all("", "id name ttl behavior"), node: NODE, lockDelayNs: 0, nodeChecks: [] } }),
     ...(method === "Operator.Keyring" && { operation: "list", key: Buffer.alloc(0) }),
+    ...(method === "Event.Fire" && { name: "consul:event:web" }),
     ...(method === "Journal.Read" && { after: 0, limit: 100, key: undefined }),
   };
 }

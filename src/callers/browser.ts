@@ -1,0 +1,75 @@
+import type { IncomingHttpHeaders } from "node:http";
+import { isIP } from "node:net";
+
+/** The sites whose pages may use privileged routes. */
+export interface TrustedSites {
+  /** Names of this agent, in lower case. `*.example` matches all subdomains. */
+  readonly ownNames: readonly string[];
+  /** `http_config.allowed_hosts`, in the same form. `*` matches every name. */
+  readonly allowedHosts: readonly string[];
+  /** The configured `Access-Control-Allow-Origin` response header, or empty. */
+  readonly corsOrigin: string;
+}
+
+export interface BrowserRequest {
+  readonly headers: IncomingHttpHeaders;
+  readonly isTls: boolean;
+}
+
+/**
+ * Returns the untrusted site on whose behalf a browser sent the request, or `undefined` if the
+ * request comes from a trusted page or from a client that is not a browser.
+ *
+ * After DNS rebinding a page is same-origin with the agent and can set most headers, including
+ * `X-Forwarded-*`. It cannot set `Host`, `Origin` or `Sec-Fetch-*`, and it cannot use HTTPS,
+ * because the certificate of the agent or its proxy does not match the page's name.
+ */
+export function findUntrustedSite({ headers, isTls }: BrowserRequest, sites: TrustedSites): string | undefined {
+  if (sites.allowedHosts.includes("*")) return undefined;
+  const { origin = "", host = "" } = headers;
+  if (origin !== "") return isTrustedOrigin(origin, headers, sites) ? undefined : origin;
+
+  // Browsers omit Origin from same-origin GET requests and from navigations.
+  const fetchSite = headers["sec-fetch-site"];
+  if (fetchSite === "cross-site" || fetchSite === "same-site") return "another site";
+  if (!isBrowser(headers)) return undefined;
+  const isHttps = isTls || /\bhttps\b/i.test(`${headers["x-forwarded-proto"]} ${headers["forwarded"]}`);
+  if (isHttps && fetchSite !== undefined) return undefined;
+  const name = parseUrl(`http://${host}`)?.hostname ?? "";
+  return isOwnName(name, sites) || matchesAny(name, sites.allowedHosts) ? undefined : host;
+}
+
+function isTrustedOrigin(origin: string, headers: IncomingHttpHeaders, sites: TrustedSites): boolean {
+  const page = parseUrl(origin);
+  if (page === undefined) return false;
+  if (origin === sites.corsOrigin || matchesAny(page.hostname, sites.allowedHosts)) return true;
+  // A reverse proxy may have replaced Host.
+  const hosts = [headers.host, headers["x-forwarded-host"]].map((host) => parseUrl(`${page.protocol}//${host ?? ""}`)?.host);
+  const isSameOrigin = headers["sec-fetch-site"] === "same-origin" || hosts.includes(page.host);
+  return isSameOrigin && (page.protocol === "https:" || isOwnName(page.hostname, sites));
+}
+
+/**
+ * Recognizes browsers, which send no `Sec-Fetch-*` headers over plain HTTP. A page can replace
+ * `User-Agent` but cannot remove `Accept-Language`. Node's `fetch` sends that header too, together
+ * with a lone `Sec-Fetch-Mode`, and PowerShell's `User-Agent` begins like a browser's.
+ */
+function isBrowser(headers: IncomingHttpHeaders): boolean {
+  if (headers["sec-fetch-site"] !== undefined || headers.referer !== undefined) return true;
+  if (headers["accept-language"] !== undefined && headers["sec-fetch-mode"] === undefined) return true;
+  return /^Mozilla\/(?!.*PowerShell)/.test(headers["user-agent"] ?? "");
+}
+
+/** An IP address cannot be rebound, and browsers resolve `localhost` themselves. */
+function isOwnName(name: string, { ownNames }: TrustedSites): boolean {
+  return isIP(name.replace(/^\[|\]$/g, "")) !== 0 || matchesAny(name, ["localhost", "*.localhost", ...ownNames]);
+}
+
+function matchesAny(hostname: string, patterns: readonly string[]): boolean {
+  const name = hostname.replace(/\.$/, "");
+  return patterns.some((pattern) => (pattern.startsWith("*.") ? name.endsWith(pattern.slice(1)) : name === pattern));
+}
+
+function parseUrl(text: string): URL | undefined {
+  return URL.canParse(text) ? new URL(text) : undefined;
+}

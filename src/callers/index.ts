@@ -1,0 +1,1 @@
+export { authorizeCaller, type CallerPolicy, isAdministrator, type Privilege } from "./authorize.ts";

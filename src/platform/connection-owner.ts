@@ -1,0 +1,140 @@
+import { readFile, stat } from "node:fs/promises";
+import { isIPv4, type Server, type Socket, SocketAddress } from "node:net";
+import { endianness, networkInterfaces } from "node:os";
+import { SO_PEERCRED, SOL_SOCKET } from "./linux.ts";
+import { systemCalls } from "./system-calls.ts";
+
+/** The other end of an accepted connection, as far as the operating system can identify it. */
+export type ConnectionOwner =
+  /** Root, the user of this process, or a user whom the mode of a unix socket admits. */
+  | { readonly kind: "privileged" }
+  | { readonly kind: "user"; readonly uid: number }
+  /** Another host or network namespace. */
+  | { readonly kind: "remote" }
+  /** A health check of this process. Any client may have registered its URL. */
+  | { readonly kind: "health-check" }
+  /** A local process on a system that does not report the owners of sockets. */
+  | { readonly kind: "unsupported" }
+  /** A local process that has closed its socket, or `/proc/net` is not readable. */
+  | { readonly kind: "unknown" };
+
+/** The kernel lists sockets page by page, and can skip one while others open and close. */
+const LOOKUP_ATTEMPTS = 3;
+const OTHERS_MAY_WRITE = 0o002;
+
+/** Whether this system reports the owners of local TCP connections. */
+export const REPORTS_CONNECTION_OWNERS: boolean = process.platform === "linux";
+
+const owners = new WeakMap<Socket, Promise<ConnectionOwner>>();
+/** Local endpoints of the connections that health checks have open. */
+const healthChecks = new Set<string>();
+
+/** Identifies the client of an accepted connection. The result is cached per connection. */
+export function connectionOwner(socket: Socket): Promise<ConnectionOwner> {
+  const owner = owners.get(socket) ?? identify(socket);
+  owners.set(socket, owner);
+  return owner;
+}
+
+/** Keeps an outgoing connection from inheriting the privileges of this process. */
+export function markAsHealthCheck(socket: Socket): void {
+  const endpoint = endpointOf(socket.localAddress, socket.localPort);
+  if (endpoint === undefined) return;
+  const key = `${endpoint} ${endpointOf(socket.remoteAddress, socket.remotePort)}`;
+  healthChecks.add(key);
+  socket.once("close", () => healthChecks.delete(key));
+}
+
+async function identify(socket: Socket): Promise<ConnectionOwner> {
+  const listener = (socket as { readonly server?: Server }).server?.address();
+  if (typeof listener === "string") return identifyUnixPeer(socket, listener);
+  const client = endpointOf(socket.remoteAddress, socket.remotePort);
+  const server = endpointOf(socket.localAddress, socket.localPort);
+  if (client === undefined || server === undefined) return { kind: "unknown" };
+  if (healthChecks.has(`${client} ${server}`)) return { kind: "health-check" };
+  const address = canonicalAddress(socket.remoteAddress ?? "");
+  if (!isLocalAddress(address)) return { kind: "remote" };
+  if (!REPORTS_CONNECTION_OWNERS) return { kind: "unsupported" };
+  for (let attempt = 0; attempt < LOOKUP_ATTEMPTS; attempt++) {
+    const uid = findSocketOwner(await readSocketTables(), client, server);
+    // Once our end is closed, another process can reuse the same pair of endpoints.
+    if (socket.destroyed) break;
+    if (uid !== undefined) return ownerWithUid(uid);
+  }
+  return { kind: "unknown" };
+}
+
+/** File permissions authorize the clients of a unix socket, unless they admit every user. */
+async function identifyUnixPeer(socket: Socket, path: string): Promise<ConnectionOwner> {
+  const file = await stat(path).catch(() => undefined);
+  if (file !== undefined && (file.mode & OTHERS_MAY_WRITE) === 0) return { kind: "privileged" };
+  const calls = await systemCalls();
+  const fd = (socket as { readonly _handle?: { readonly fd?: number } | null })._handle?.fd ?? -1;
+  const ucred = Buffer.alloc(12); // pid, uid, gid
+  const size = Buffer.alloc(4);
+  size.writeUInt32LE(ucred.length);
+  if (calls === undefined || fd < 0 || calls.getsockopt(fd, SOL_SOCKET, SO_PEERCRED, ucred, size) < 0) return { kind: "unknown" };
+  return ownerWithUid(ucred.readUInt32LE(4));
+}
+
+function ownerWithUid(uid: number): ConnectionOwner {
+  return uid === 0 || uid === process.geteuid?.() ? { kind: "privileged" } : { kind: "user", uid };
+}
+
+function isLocalAddress(address: string): boolean {
+  if (address.startsWith("127.") || address === "::1") return true;
+  return Object.values(networkInterfaces()).some((each) => each?.some((own) => canonicalAddress(own.address) === address));
+}
+
+let lastRead: Promise<unknown> = Promise.resolve();
+let nextRead: Promise<string> | undefined;
+
+/**
+ * Reads the kernel's TCP socket tables. Concurrent callers share one read, which begins after
+ * their call, so at most one read runs and one waits however many clients connect.
+ */
+function readSocketTables(): Promise<string> {
+  nextRead ??= lastRead.then(async () => {
+    nextRead = undefined;
+    // A system without IPv6 has no second table.
+    const tables = ["/proc/net/tcp", "/proc/net/tcp6"].map((path) => readFile(path, "latin1").catch(() => ""));
+    return (await Promise.all(tables)).join("\n");
+  });
+  lastRead = nextRead.then(() => undefined);
+  return nextRead;
+}
+
+/**
+ * Returns the uid that owns the socket connected from `client` to `server` (both `address:port`)
+ * in the text of `/proc/net/tcp` or `tcp6`, or `undefined` if no process has it open.
+ */
+export function findSocketOwner(tables: string, client: string, server: string): number | undefined {
+  const clientPort = Number(client.slice(client.lastIndexOf(":") + 1));
+  const hexPort = clientPort.toString(16).toUpperCase().padStart(4, "0");
+  for (const [line] of tables.matchAll(new RegExp(`^ *\\d+: \\w+:${hexPort} .*`, "gm"))) {
+    const [, local = "", remote = "", , , , , uid, , inode] = line.trim().split(/ +/);
+    // The kernel lists a socket that its process has closed with inode 0, and often with uid 0.
+    if (inode !== "0" && decodeEndpoint(local) === client && decodeEndpoint(remote) === server) return Number(uid);
+  }
+  return undefined;
+}
+
+/** Decodes `ADDRESS:PORT` in hex, where the address consists of 32-bit words in host byte order. */
+function decodeEndpoint(text: string): string | undefined {
+  const [hex = "", port = ""] = text.split(":");
+  const bytes = Buffer.from(hex, "hex");
+  if (endianness() === "LE") bytes.swap32();
+  const address = bytes.length === 4 ? bytes.join(".") : bytes.toString("hex").replace(/(.{4})(?!$)/g, "$1:");
+  return endpointOf(address, Number.parseInt(port, 16));
+}
+
+function endpointOf(address: string | undefined, port: number | undefined): string | undefined {
+  return address === undefined || port === undefined ? undefined : `${canonicalAddress(address)}:${port}`;
+}
+
+/** Compresses an IPv6 address, drops its zone, and unwraps an IPv4-mapped address. */
+function canonicalAddress(address: string): string {
+  if (isIPv4(address)) return address;
+  const compressed = new SocketAddress({ address: address.replace(/%.*/, ""), family: "ipv6" }).address;
+  return compressed.replace(/^::ffff:(?=\d+\.)/, "");
+}

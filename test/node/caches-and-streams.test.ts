@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { describe, it } from "node:test";
+import { utf8ToByteString } from "../../src/base/byte-string.ts";
 import { configOf, TestCluster } from "../server/cluster.ts";
 import { until } from "../support/until.ts";
 
@@ -104,6 +105,19 @@ describe("large results on a server", { timeout: 120_000 }, () => {
     for (let number = 0; number < 8; number++) await server.manage("PUT", "txn", batch(number));
     const [first] = await collectIds(follower, 512);
     await collectIds(await server.send("GET", `agent/journal?follow&kind=key&after=${first}`, ROOT), 511);
+  });
+
+  it("a transaction returns a tree with more keys than fit on the call stack", async () => {
+    await using server = await startServer();
+    const options = { datacenter: "", token: ROOT };
+    const set = (name: string) => ({ kind: "kv", op: { verb: "set", key: utf8ToByteString(name), value: Buffer.alloc(0), flags: 0n } }) as const;
+    for (let batch = 0; batch < 30; batch++)
+      await server.node.backend.call("Txn.Apply", { ops: Array.from({ length: 5_000 }, (_, index) => set(`t/${batch}/${index}`)), options });
+    const { results } = await server.node.backend.call("Txn.Apply", {
+      ops: [set("a"), { kind: "kv", op: { verb: "get-tree", prefix: utf8ToByteString("t/") } }],
+      options,
+    });
+    assert.equal(results.length, 150_001);
   });
 
   it("a transaction that would read more than 64 MiB is rejected and writes nothing", async () => {

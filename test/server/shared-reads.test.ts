@@ -25,6 +25,14 @@ function bench() {
 }
 
 describe("SharedReads", () => {
+  it("counts large requests towards its limit", () => {
+    const { of, reads } = bench();
+    of("web")();
+    for (let index = 0; index < 100; index++) of(String(index).padEnd(256 * 1024))();
+    of("web")();
+    assert.equal(reads(), 102);
+  });
+
   it("reads once for all that wait for the same, as long as nothing has changed", () => {
     const { state, of, reads } = bench();
     const first = of("web")();

@@ -191,3 +191,15 @@ describe("the output of a service's tasks", { timeout: 60_000 }, () => {
     await until("the node tells no more", () => stopped);
   });
 });
+
+describe("LogExchange", () => {
+  it("makes a sender wait when the reader is behind, even if the lines are empty", async () => {
+    const exchange = new LogExchange(realClock);
+    await exchange.take({ session: "s", begin: true, waitMs: 0 });
+    const lines = Array.from({ length: 20_000 }, () => line(""));
+    const sending = exchange.tell("s", [{ taskId: "t", lines, isLast: false, fault: "" }]);
+    const outcome = await Promise.race([sending, new Promise((resolve) => setImmediate(resolve, "waiting"))]);
+    exchange.close();
+    assert.equal(outcome, "waiting");
+  });
+});

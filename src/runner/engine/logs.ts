@@ -1,4 +1,4 @@
-import { type Engine, type Frame, FrameReader } from "../../docker/index.ts";
+import { type Engine, EngineFault, type Frame, FrameReader } from "../../docker/index.ts";
 import type { LogLine, TaskLogOptions } from "../../model/index.ts";
 import { parseJsonTime } from "../../platform/index.ts";
 
@@ -23,7 +23,12 @@ export async function* containerLogs({ engine, container, hasTerminal, wish, sig
     ...(wish.sinceMs > 0 ? { since: String(wish.sinceMs / 1000) } : {}),
     ...(wish.untilMs > 0 ? { until: String(wish.untilMs / 1000) } : {}),
   });
-  const stream = await engine.stream({ method: "GET", path: `/containers/${encodeURIComponent(container)}/logs?${query}`, signal });
+  const stream = await engine.stream({ method: "GET", path: `/containers/${encodeURIComponent(container)}/logs?${query}`, signal }).catch((error: unknown) => {
+    // A task that failed before its container was created has no logs to lose.
+    if (error instanceof EngineFault && error.status === 404) return undefined;
+    throw error;
+  });
+  if (stream === undefined) return;
   const reader = hasTerminal ? new TerminalReader() : new FrameReader();
   try {
     for await (const piece of stream as AsyncIterable<Buffer>) {

@@ -1,9 +1,10 @@
+import { join } from "node:path";
 import { KvorumError } from "../base/errors.ts";
 import { Scope } from "../base/scope.ts";
-import type { Platform } from "../platform/index.ts";
+import { asOwnerOf, type Platform } from "../platform/index.ts";
 import { type Configuration, type RaftStorage, recoverRaft, type ServerEntry, type StoredRaft } from "../raft/index.ts";
 import { StateHub } from "../server/index.ts";
-import { configurationOf, DataEncryption, forgetPeersFile, openDataFolder, openLevel, readPeersFile } from "../storage/index.ts";
+import { configurationOf, DataEncryption, forgetPeersFile, loadLevelDb, openDataFolder, openLevel, readPeersFile } from "../storage/index.ts";
 
 export interface RecoveryOptions {
   readonly platform: Pick<Platform, "clock" | "files" | "log" | "random">;
@@ -74,15 +75,26 @@ interface Found {
 }
 
 async function recovering(options: RecoveryOptions, run: (found: Found) => Promise<RecoveryPlan>): Promise<RecoveryPlan> {
-  await using scope = new Scope();
   const { folder, keyFile = "" } = options;
+  // The key file may be readable by root only.
   const encryption = options.encryption ?? (await DataEncryption.open({ platform: options.platform, folder, keyFile, keepsKeys: true }));
   const platform = { ...options.platform, files: encryption.files };
-  const data = scope.use(await openDataFolder({ platform, folder, encryption }));
-  const id = await data.nodeId(undefined);
-  const storage = scope.use(await openLevel({ platform, folder, encryption }));
-  // Awaited here, or the scope would close first.
-  return await run({ plan: planFor(id, await storage.log.load(), options), storage });
+  const open = async (): Promise<RecoveryPlan> => {
+    // Cleanups are left to the next start.
+    using _held = encryption.changes.hold();
+    await using scope = new Scope();
+    const data = scope.use(await openDataFolder({ platform, folder, encryption }));
+    const id = await data.nodeId(undefined);
+    const storage = scope.use(await openLevel({ platform, folder, encryption }));
+    // Awaited here, or the scope would close first.
+    return await run({ plan: planFor(id, await storage.log.load(), options), storage });
+  };
+  if (options.encryption !== undefined) return open();
+  // Opening would turn a mistyped path into a new data directory.
+  const raftDirectory = join(folder, "raft");
+  if ((await platform.files.list(raftDirectory)).length === 0) throw new KvorumError("conflict", `Cannot recover from "${folder}": this server has no log`);
+  await loadLevelDb(); // The owner may be unable to read this installation.
+  return asOwnerOf(raftDirectory, open);
 }
 
 function planFor(id: ServerEntry["id"], stored: StoredRaft, { folder, address }: RecoveryOptions): RecoveryPlan {

@@ -28,6 +28,7 @@ import { LiveSettings } from "./live.ts";
 import type { NodeOptions, OpenedStorage, Pools, RunningClient, RunningNode } from "./options.ts";
 import { agentOf, PoolAgents } from "./pool-agents.ts";
 import { openPools } from "./pools.ts";
+import { preflight } from "./preflight.ts";
 import { reconnect } from "./reconnecting.ts";
 import { orderedConfiguration } from "./recovery.ts";
 import { reload } from "./reload.ts";
@@ -36,11 +37,24 @@ import { serverSettings } from "./server-settings.ts";
 import { Stopping } from "./stopping.ts";
 import { watchesOf } from "./watches.ts";
 
-/** Starts what the configuration asks for: a server or a client. */
+/**
+ * Starts a server or a client, as configured. Key changes and cleanups in the data directory are
+ * applied only if the start succeeds.
+ */
 export async function startAgent(options: NodeOptions): Promise<RunningNode | RunningClient> {
   watchesOf(options.config); // what is at fault there is told before anything has begun
   const complete = await withEncryption(options);
-  return options.config.server ? startNode(complete) : startClient(complete);
+  const { config, encryption } = complete;
+  if (encryption !== undefined && config.dataDir !== "") await preflight(complete);
+  using held = encryption?.changes.hold();
+  const agent = await (config.server ? startNode(complete) : startClient(complete));
+  try {
+    await held?.commit();
+  } catch (error) {
+    await agent[Symbol.asyncDispose]();
+    throw error;
+  }
+  return agent;
 }
 
 /**

@@ -38,13 +38,16 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
   const lock = await platform.files.lock(folder);
   let owned: AsyncDisposable | undefined;
   try {
-    await checkFormat(options);
-    for (const name of await platform.files.list(folder)) if (LEFT_UPLOAD.test(name)) await platform.files.remove(join(folder, name));
+    const { isNew } = await checkFormat(options);
+    const uploads = (await platform.files.list(folder)).filter((name) => LEFT_UPLOAD.test(name));
+    await afterStart(encryption, async () => {
+      for (const name of uploads) await platform.files.remove(join(folder, name));
+    });
     for (const name of PRIVATE_FOLDERS) {
       const path = join(folder, name);
       if ((await platform.files.list(path)).length > 0) await platform.files.makeFolder(path, { private: true });
     }
-    owned = await encryption?.own();
+    owned = await encryption?.own({ isNew });
   } catch (error) {
     await lock[Symbol.asyncDispose]();
     throw error;
@@ -59,7 +62,12 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
   };
 }
 
-async function checkFormat({ platform: { files }, folder, encryption }: DataFolderOptions): Promise<void> {
+/** Applies a change once the agent has started, or immediately if no start is in progress. */
+export function afterStart(encryption: DataEncryption | undefined, change: () => Promise<void>): Promise<void> {
+  return encryption === undefined ? change() : encryption.changes.apply(change);
+}
+
+async function checkFormat({ platform: { files }, folder, encryption }: DataFolderOptions): Promise<{ readonly isNew: boolean }> {
   if ((await files.size(join(folder, "raft", "raft.db"))) !== undefined) {
     throw new KvorumError(
       "disk",
@@ -71,13 +79,15 @@ async function checkFormat({ platform: { files }, folder, encryption }: DataFold
   const format = await file.read();
   if (format === undefined) {
     if ((await files.list(join(folder, "raft", "log"))).length > 0) throw new CorruptError(file.path, "it is missing");
-    return file.update();
+    await file.update();
+    return { isNew: true };
   }
   if (format.encrypted && encryption === undefined)
     throw new KvorumError("config", `Cannot open data directory "${folder}": it is encrypted, and no key was given`);
+  return { isNew: false };
 }
 
-async function findNodeId({ platform, folder }: DataFolderOptions, wanted: string | undefined): Promise<NodeId> {
+async function findNodeId({ platform, folder, encryption }: DataFolderOptions, wanted: string | undefined): Promise<NodeId> {
   const path = join(folder, "node-id");
   const stored = (await platform.files.read(path))?.toString("utf8").trim().toLowerCase();
   if (wanted === undefined && stored !== undefined) {
@@ -86,7 +96,9 @@ async function findNodeId({ platform, folder }: DataFolderOptions, wanted: strin
   }
   const id = wanted?.toLowerCase() ?? newUuid(platform.random.bytes(16));
   if (!UUID.test(id)) throw new KvorumError("config", `Cannot use node id "${wanted}": it is not a UUID`);
-  if (id !== stored) await platform.files.replace(path, Buffer.from(id));
+  const store = (): Promise<void> => platform.files.replace(path, Buffer.from(id));
+  if (stored === undefined) await store();
+  else if (id !== stored) await afterStart(encryption, store);
   return asNodeId(id);
 }
 

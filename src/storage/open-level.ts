@@ -3,6 +3,7 @@ import { basename, join } from "node:path";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import type { Files, Platform } from "../platform/index.ts";
 import type { RaftStorage } from "../raft/index.ts";
+import { afterStart } from "./data-folder.ts";
 import type { DataEncryption } from "./encryption/data-encryption.ts";
 import { DataKeys } from "./encryption/data-keys.ts";
 import { CorruptError } from "./errors.ts";
@@ -78,6 +79,7 @@ export async function openLevel(options: LevelOptions): Promise<RaftStorage> {
     log: {
       load: async () => {
         const stored = await levelLog.load();
+        await afterStart(options.encryption, () => snapshots.cleanUp());
         attached ??= options.encryption?.attach(levelLog);
         if (condition.torn !== undefined && rescued !== undefined) {
           const { path, brokenAt, sizeBytes } = condition.torn;
@@ -105,8 +107,13 @@ async function rescue(condition: LevelCondition, raftFolder: string): Promise<st
   return copy;
 }
 
+/** Loads the native module on demand, so that a dev agent starts sooner. */
+export function loadLevelDb(): Promise<typeof import("classic-level")> {
+  return import("classic-level");
+}
+
 async function openDatabase(folder: string, condition: LevelCondition): Promise<LogDatabase> {
-  const { ClassicLevel } = await import("classic-level"); // a dev agent, which keeps its log in memory, starts sooner without it
+  const { ClassicLevel } = await loadLevelDb();
   const database = new ClassicLevel<Buffer, Buffer>(folder, {
     keyEncoding: "buffer",
     valueEncoding: "buffer",

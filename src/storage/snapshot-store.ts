@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { messageOf } from "../base/errors.ts";
+import { KvorumError, messageOf } from "../base/errors.ts";
 import type { Files, Logger } from "../platform/index.ts";
 import type { SnapshotMeta, SnapshotSink, SnapshotSource, SnapshotStore } from "../raft/index.ts";
 import { CorruptError } from "./errors.ts";
@@ -20,39 +20,61 @@ interface Kept extends StoredSnapshot {
   readonly number: number;
 }
 
-/** Snapshots as folders of files. What a crash left half-written is removed when the store is opened. */
+/** Snapshots as folders of files. */
 export class FileSnapshotStore implements SnapshotStore {
   readonly #options: SnapshotStoreOptions;
   /** The newest first. */
   #kept: readonly Kept[];
   /** Name → how many are reading it. */
   readonly #readers = new Map<string, number>();
+  #unusable: readonly string[];
   #nextNumber: number;
 
-  private constructor(options: SnapshotStoreOptions, kept: readonly Kept[]) {
+  private constructor(options: SnapshotStoreOptions, kept: readonly Kept[], unusable: readonly string[]) {
     this.#options = options;
     this.#kept = kept;
-    this.#nextNumber = 1 + Math.max(0, ...kept.map(({ number }) => number));
+    this.#unusable = unusable;
+    const numbers = [...kept.map(({ number }) => number), ...unusable.map((name) => Number(/\d+$/.exec(name)?.[0] ?? 0))];
+    this.#nextNumber = 1 + Math.max(0, ...numbers);
   }
 
-  /** Reads every snapshot whole: one that is damaged is set aside as `damaged-…` with a warning, so that an older one may serve. */
+  /**
+   * Verifies every snapshot and ignores damaged ones, so that an older one can serve. Changes no
+   * snapshot. Rejects with `disk` if one cannot be read: an access error is not damage.
+   */
   static async open(options: SnapshotStoreOptions): Promise<FileSnapshotStore> {
     const { files, folder, logger } = options;
     await files.makeFolder(folder);
     const kept: Kept[] = [];
+    const unusable: string[] = [];
     for (const name of await files.list(folder)) {
-      if (name.startsWith("tmp-")) await files.remove(join(folder, name));
+      if (name.startsWith("tmp-")) unusable.push(name);
       const number = /^\d+-\d+-(\d+)$/.exec(name)?.[1];
       if (number === undefined) continue;
       try {
         kept.push({ ...(await verify(files, join(folder, name))), name, number: Number(number) });
       } catch (error) {
-        logger.warn("Set aside a damaged snapshot", { snapshot: join(folder, name), error: messageOf(error) });
-        await files.remove(join(folder, `damaged-${name}`));
-        await files.rename(join(folder, name), join(folder, `damaged-${name}`));
+        if (error instanceof KvorumError && error.code === "disk") throw error;
+        logger.warn("Found a damaged snapshot", { snapshot: join(folder, name), error: messageOf(error) });
+        unusable.push(name);
       }
     }
-    return new FileSnapshotStore(options, newestFirst(kept));
+    return new FileSnapshotStore(options, newestFirst(kept), unusable);
+  }
+
+  /** Removes the half-written snapshots that `open` found, and renames damaged ones to `damaged-…`. */
+  async cleanUp(): Promise<void> {
+    const { files, folder, logger } = this.#options;
+    const names = this.#unusable;
+    this.#unusable = [];
+    for (const name of names) {
+      if (name.startsWith("tmp-")) await files.remove(join(folder, name));
+      else {
+        await files.remove(join(folder, `damaged-${name}`));
+        await files.rename(join(folder, name), join(folder, `damaged-${name}`));
+        logger.warn("Set aside a damaged snapshot", { snapshot: join(folder, `damaged-${name}`) });
+      }
+    }
   }
 
   /** What the whole snapshots stand for, the newest first. */

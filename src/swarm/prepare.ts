@@ -1,7 +1,7 @@
 import { KvorumError } from "../base/errors.ts";
 import { formatJoinToken } from "../certificates/index.ts";
 import type { NetInterface, RuntimeConfig } from "../config/index.ts";
-import type { Platform } from "../platform/index.ts";
+import { asOwnerOf, type Platform } from "../platform/index.ts";
 import { openDataFolder } from "../storage/index.ts";
 import { checkFree, type ManagerAddresses, managerAddresses } from "./addresses.ts";
 import { foundingMembership } from "./founder.ts";
@@ -31,8 +31,16 @@ export interface PreparedCluster {
  * for addresses that cannot be used and for a data directory that belongs to a cluster, with `disk` for one in use.
  */
 export async function prepareCluster({ config, platform, interfaces, listen, advertise, accessToken }: PrepareRequest): Promise<PreparedCluster> {
-  const { dataDir, datacenter, advertiseAddr } = config;
+  const { dataDir, advertiseAddr } = config;
   const addresses = await freeAddresses({ listen, advertise, own: advertiseAddr, interfaces });
+  return asOwnerOf(dataDir, () => writeMembership({ config, platform, accessToken }, addresses));
+}
+
+async function writeMembership(
+  { config, platform, accessToken }: Pick<PrepareRequest, "config" | "platform" | "accessToken">,
+  addresses: ManagerAddresses,
+): Promise<PreparedCluster> {
+  const { dataDir, datacenter } = config;
   await using folder = await openDataFolder({ platform, folder: dataDir });
   const file = new MembershipFile(platform.files, dataDir);
   const isUsed = (await file.read()) !== undefined || (await platform.files.list(`${dataDir}/raft`)).length > 0;

@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { readdir, readFile, stat, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { asIndex } from "../../src/base/ids.ts";
+import { RealFiles } from "../../src/platform/files.ts";
+import type { Files } from "../../src/platform/index.ts";
 import { DataEncryption, openDataFolder, openLevel } from "../../src/storage/index.ts";
 import { until } from "../support/until.ts";
 import { assertEntries, Bench, batch, commands, hardState, metaAt, saveSnapshot } from "./fixture.ts";
@@ -95,6 +97,103 @@ describe("encryption of the data directory", () => {
       await writeFile(tokens, whole);
       assert.deepEqual(await files.read(tokens), Buffer.alloc(200_000, "a"));
     });
+  });
+
+  it("encrypts any file that the agent writes, and follows it through a key change", async () => {
+    await using server = await Server.create();
+    const path = join(server.folder, "new-feature", "state.json");
+    await server.use(await server.key("first"), async ({ encryption, files }) => {
+      await files.makeFolder(join(server.folder, "new-feature"));
+      await files.replace(path, Buffer.from(MARKER));
+      assert.equal(await server.filesWith(MARKER), 0);
+      await (await encryption.prepare(await server.key("second")))();
+      await server.encrypted();
+      assert.equal(String(await files.read(path)), MARKER);
+      assert.deepEqual(await encryption.format.read(), { logVersion: 2, encrypted: true });
+    });
+  });
+
+  it("encrypts files that an earlier version left in plain text, but not the operator's", async () => {
+    await using server = await Server.create();
+    const key = await server.key("key");
+    await server.use(key, async () => void (await server.encrypted()));
+    await writeFile(join(server.folder, "auto-config.json"), MARKER);
+    await writeFile(join(server.folder, "agent.hcl"), "server = true");
+    await server.use(key, async () => void (await until("no plain text is left", async () => (await server.filesWith(MARKER)) === 0)));
+    assert.equal(await readFile(join(server.folder, "agent.hcl"), "utf8"), "server = true");
+  });
+
+  it("reads one version of a file that is re-encrypted in the middle of the read", async () => {
+    await using server = await Server.create();
+    const path = join(server.folder, TOKENS);
+    const real = new RealFiles();
+    let afterHeader: (() => Promise<void>) | undefined;
+    const readAt: Files["readAt"] = async (...args) => {
+      const bytes = await real.readAt(...args);
+      const interrupt = afterHeader;
+      afterHeader = undefined;
+      await interrupt?.();
+      return bytes;
+    };
+    const platform = { ...server.platform, files: Object.assign(new RealFiles(), { readAt }) };
+    const encryption = await DataEncryption.open({ platform, folder: server.folder, keyFile: await server.key("first") });
+    await using _folder = await openDataFolder({ platform, folder: server.folder, encryption });
+    await encryption.files.replace(path, Buffer.alloc(200_000, "a"));
+    await server.encrypted();
+
+    afterHeader = async () => {
+      await (await encryption.prepare(await server.key("second")))();
+      await server.encrypted();
+    };
+
+    assert.deepEqual(await encryption.files.readAt(path, 70_000, 1000), Buffer.alloc(1000, "a"));
+  });
+
+  for (const from of ["plain text", "another key"]) {
+    it(`finishes a change from ${from} despite damaged snapshots and stray copies`, async () => {
+      await using server = await Server.create();
+      const first = from === "plain text" ? "" : await server.key("first");
+      await server.use(first, async ({ log, snapshots, files }) => {
+        await log.write(batch([marked(1), marked(2)], { hardState: hardState(1, "a") }));
+        for (const index of [1, 2])
+          await saveSnapshot({ log, snapshots, [Symbol.asyncDispose]: async () => undefined }, metaAt(index), Buffer.alloc(5000, MARKER));
+        await files.replace(join(server.folder, TOKENS), Buffer.from("tokens"));
+      });
+      await copyFile(join(server.folder, TOKENS), join(server.folder, `${TOKENS}.bak`));
+      await writeFile(join(server.folder, "raft", "snapshots", "1-2-2", "meta.json"), "damaged");
+
+      await server.use(first, async ({ encryption }) => {
+        await (await encryption.prepare(await server.key("second")))();
+        await server.encrypted();
+      });
+
+      assert.equal(await server.filesWith(MARKER), 0);
+    });
+  }
+
+  it("refuses a directory whose encryption.json is missing, even if only the log is encrypted", async () => {
+    await using server = await Server.create();
+    const key = await server.key("key");
+    await server.use(key, ({ log }) => log.write(batch([marked(1)], { hardState: hardState(1, "a") })));
+    await rm(join(server.folder, "encryption.json"));
+    await assert.rejects(DataEncryption.open({ ...server, keyFile: key }), { code: "corrupt", message: /"encryption\.json" is missing/ });
+  });
+
+  it("opens a plaintext directory that a crash left marked as encrypted", async () => {
+    await using server = await Server.create();
+    await server.use("", ({ log }) => log.write(batch([marked(1)], { hardState: hardState(1, "a") })));
+    await writeFile(join(server.folder, "format.json"), '{"version":2}\n');
+    await server.use("", async ({ stored }) => assert.equal(stored.entries.length, 1));
+  });
+
+  it("does not mistake a snapshot that cannot be read for a damaged one", async () => {
+    await using server = await Server.create();
+    const snapshot = join(server.folder, "raft", "snapshots", "1-1-1");
+    await server.use("", async () => undefined);
+    // Unlike a permission error, this fails for root too.
+    await mkdir(join(snapshot, "meta.json"), { recursive: true });
+    await assert.rejects(openLevel(server), { code: "disk", message: /Cannot read ".*meta\.json"/ });
+    assert.deepEqual(await readdir(snapshot), ["meta.json"]);
   });
 
   it("takes keys as keygen and swarm print them, and shows none in its messages", async () => {

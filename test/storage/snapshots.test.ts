@@ -116,6 +116,7 @@ describe("a damaged snapshot", () => {
       await damage(join(snapshotsFolder(bench), "1-20-2"));
 
       await assert.rejects(bench.found(), { code: "corrupt", message: /cut up to index 15, but of the snapshots the newest whole one ends at 10/ });
+      assert.deepEqual(await folders(bench), ["1-10-1", "1-20-2"]);
     });
   }
 });

@@ -3,10 +3,12 @@ import { join } from "node:path";
 import { passBugs } from "../../base/assert.ts";
 import { KvorumError, messageOf } from "../../base/errors.ts";
 import type { Files, Logger, Platform } from "../../platform/index.ts";
+import { DeferredChanges } from "../deferred-changes.ts";
 import { FormatFile } from "../format.ts";
 import { DataKeys } from "./data-keys.ts";
 import { EncryptedFiles } from "./encrypted-files.ts";
 import { type MasterKey, parseMasterKey, readMasterKeys } from "./master-key.ts";
+import { checkNothingEncrypted } from "./missing-keys.ts";
 import { type Holder, readStoredKeys, type StoredKeys, unwrapKey, wrapKey, writeStoredKeys } from "./stored-keys.ts";
 
 export interface DataEncryptionOptions {
@@ -29,10 +31,12 @@ export interface EncryptedLog {
  * keys. Another master key brings another data key. What is there already is written anew behind everyone's back, and can be read all the while.
  */
 export class DataEncryption {
-  /** The machine's files; the secret ones of the data directory are encrypted. */
+  /** The machine's files. Those in the data directory are encrypted. */
   readonly files: Files;
   readonly format: FormatFile;
   readonly keys = new DataKeys();
+  /** Changes to the data directory that wait for a successful start. */
+  readonly changes = new DeferredChanges();
   readonly #options: DataEncryptionOptions;
   readonly #logger: Logger;
   readonly #encryptedFiles: EncryptedFiles;
@@ -43,7 +47,6 @@ export class DataEncryption {
   #master: MasterKey | undefined;
   #configured: MasterKey | undefined;
   #unlockKey: MasterKey | undefined;
-  #unlockIndex = 0;
   #owned = false;
   #log: EncryptedLog | undefined;
   #turn: Promise<void> = Promise.resolve();
@@ -52,11 +55,11 @@ export class DataEncryption {
   private constructor(options: DataEncryptionOptions, stored: StoredKeys | undefined) {
     this.#options = options;
     this.#logger = options.platform.log.logger.named("storage");
-    this.#encryptedFiles = new EncryptedFiles(options.platform.files, options.folder, this.keys);
-    this.files = this.#encryptedFiles;
     this.format = new FormatFile(options.platform.files, options.folder);
+    const { folder, platform } = options;
+    this.#encryptedFiles = new EncryptedFiles({ files: platform.files, folder, keys: this.keys, format: this.format, logger: this.#logger });
+    this.files = this.#encryptedFiles;
     this.#stored = stored;
-    this.#unlockIndex = stored?.unlockIndex ?? 0;
   }
 
   /** Reads which keys there are and opens them if it can. Changes nothing. Rejects with `config` when the key file is missing or wrong, and with `corrupt`. */
@@ -64,6 +67,7 @@ export class DataEncryption {
     const { platform, folder, keyFile } = options;
     const stored = await readStoredKeys(platform.files, folder);
     const encryption = new DataEncryption(options, stored);
+    if (stored === undefined && (await encryption.format.read())?.encrypted === true) await checkNothingEncrypted(platform.files, folder);
     const masters = keyFile === "" ? [] : await readMasterKeys(platform.files, keyFile);
     encryption.#configured = masters[0];
     if (stored === undefined) encryption.#plain = new Map();
@@ -95,31 +99,28 @@ export class DataEncryption {
     };
   }
 
-  /**
-   * The swarm wants its managers to start locked, with this key, or not: an empty text. `index`: of the entry that says so. What an older one says is passed
-   * over: a server that starts reads its log once more.
-   */
-  async autolock(key: string, index: number): Promise<void> {
-    if (index <= this.#unlockIndex) return;
-    this.#unlockIndex = index;
+  /** Protects the data keys with the swarm's unlock key, or stops doing so if `key` is empty. */
+  async autolock(key: string): Promise<void> {
     this.#unlockKey = key === "" ? undefined : parseMasterKey(key);
     await this.#protect();
   }
 
-  /** No swarm wants this agent to start locked. */
-  async endAutolock(): Promise<void> {
-    this.#unlockIndex = 0;
-    this.#unlockKey = undefined;
-    await this.#protect();
-  }
-
-  /** The data directory is this process's own until this is disposed: keys may change, and data be written anew. Rejects with `config` while it is locked. */
-  async own(): Promise<AsyncDisposable> {
+  /**
+   * Allows key changes and background re-encryption until the result is disposed. They wait for
+   * `changes`, except that a new directory is encrypted before its first write. Rejects with
+   * `config` while the directory is locked.
+   */
+  async own({ isNew = false }: { readonly isNew?: boolean } = {}): Promise<AsyncDisposable> {
     if (this.locked) throw new KvorumError("config", `Cannot open data directory "${this.#options.folder}": it is locked. Use \`kvorum swarm unlock\``);
-    this.#owned = true;
-    await this.#protect();
     const ending = new AbortController();
-    const working = this.#keepEncrypted(ending.signal);
+    let working: Promise<void> | undefined;
+    const begin = async (): Promise<void> => {
+      if (ending.signal.aborted || this.#options.keepsKeys === true) return;
+      this.#owned = true;
+      await this.#protect();
+      working = this.#keepEncrypted(ending.signal);
+    };
+    await (isNew ? begin() : this.changes.apply(begin));
     return {
       [Symbol.asyncDispose]: async () => {
         this.#owned = false;
@@ -146,10 +147,10 @@ export class DataEncryption {
   async forget(): Promise<void> {
     await this.#encryptedFiles.removeEncrypted();
     await writeStoredKeys(this.#options.platform.files, this.#options.folder, undefined);
+    await this.format.update({ encrypted: false });
     this.#stored = undefined;
     this.#master = undefined;
     this.#unlockKey = undefined;
-    this.#unlockIndex = 0;
     this.#plain = new Map();
     this.keys.replace(this.#plain, 0);
   }
@@ -175,7 +176,7 @@ export class DataEncryption {
     const done = this.#turn.then(async () => {
       const holder: Holder = this.#unlockKey !== undefined ? "unlock-key" : this.#configured !== undefined ? "key-file" : "anybody";
       const master = this.#unlockKey ?? this.#configured;
-      if (!this.#owned || this.#plain === undefined || this.#options.keepsKeys === true) return;
+      if (!this.#owned || this.#plain === undefined) return;
       if (isSame(master, this.#master) && holder === (this.#stored?.holder ?? "anybody")) return;
       const plain = new Map(this.#plain);
       if (master !== undefined) plain.set(Math.max(0, ...plain.keys()) + 1, randomBytes(32));
@@ -198,7 +199,7 @@ export class DataEncryption {
     const isPlain = current === 0 && plain.size === 0;
     const wrapped = new Map([...plain].map(([number, key]) => [number, master === undefined ? key : wrapKey(master, number, key)]));
     if (this.#stored === undefined) await this.format.update({ encrypted: true });
-    const stored = isPlain ? undefined : { holder, current, complete, unlockIndex: this.#unlockIndex, keys: wrapped };
+    const stored = isPlain ? undefined : { holder, current, complete, keys: wrapped };
     await writeStoredKeys(files, folder, stored);
     if (isPlain) await this.format.update({ encrypted: false });
     this.#stored = stored;
@@ -208,12 +209,14 @@ export class DataEncryption {
   }
 
   async #keepEncrypted(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
+    for (let isFirst = true; !signal.aborted; isFirst = false) {
       const change = new Promise<void>((resolve) => {
         this.#changed = resolve;
       });
       try {
-        if (this.#stored?.complete === false && this.#options.keepsKeys !== true) await this.#encryptAnew(signal);
+        if (this.#stored?.complete === false) await this.#encryptAnew(signal);
+        // Earlier versions left some kinds of files in plain text.
+        else if (isFirst && this.#stored !== undefined) await this.#encryptedFiles.encryptAnew(signal);
       } catch (error) {
         passBugs(error);
         if (!signal.aborted) this.#logger.warn("Cannot encrypt the data directory anew; trying again at the next start", { error: messageOf(error) });

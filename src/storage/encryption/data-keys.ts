@@ -30,6 +30,11 @@ export function keyNumberOf(bytes: Uint8Array): number {
   return isEncrypted ? start.readUInt32BE(4) : 0;
 }
 
+/** Searches for the start of an encrypted record: its marker and the high bytes of a key number. */
+export function containsEncryptedRecord(bytes: Buffer): boolean {
+  return bytes.includes(Buffer.concat([RECORD, Buffer.alloc(2)]));
+}
+
 /** Plain bytes in an encrypted file of this size. */
 export function plainSizeOf(storedBytes: number): number {
   const body = storedBytes - FILE_HEADER_BYTES;

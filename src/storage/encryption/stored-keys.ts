@@ -17,8 +17,6 @@ export interface StoredKeys {
   readonly current: number;
   /** Whether all data have that key; otherwise some are still to be written anew. */
   readonly complete: boolean;
-  /** Index of the newest entry that was heeded of those that set the swarm's unlock key. */
-  readonly unlockIndex: number;
   /** By number: nonce, ciphertext and tag, or the key itself where `anybody` may have it. */
   readonly keys: ReadonlyMap<number, Buffer>;
 }
@@ -71,9 +69,9 @@ function placeOf(number: number): Buffer {
 
 function decode(json: unknown): StoredKeys {
   if (typeof json !== "object" || json === null) throw new Error("it is not an object");
-  const { holder, current, complete, unlockIndex = 0, keys } = json as Readonly<Record<string, unknown>>;
+  const { holder, current, complete, keys } = json as Readonly<Record<string, unknown>>;
   if (holder !== "key-file" && holder !== "unlock-key" && holder !== "anybody") throw new Error("it does not say who can open the keys");
-  if (typeof current !== "number" || typeof unlockIndex !== "number" || typeof keys !== "object" || keys === null) throw new Error("it holds no keys");
+  if (typeof current !== "number" || typeof keys !== "object" || keys === null) throw new Error("it holds no keys");
   const all = new Map<number, Buffer>();
   for (const [number, key] of Object.entries(keys)) {
     const bytes = Buffer.from(String(key), "base64");
@@ -81,5 +79,5 @@ function decode(json: unknown): StoredKeys {
     all.set(Number(number), bytes);
   }
   if (current !== 0 && !all.has(current)) throw new Error(`key ${current} is missing`);
-  return { holder, current, complete: complete === true, unlockIndex, keys: all };
+  return { holder, current, complete: complete === true, keys: all };
 }

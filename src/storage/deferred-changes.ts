@@ -1,0 +1,34 @@
+/** Holds changes back. Disposing it without a commit discards them. */
+export interface ChangeHold extends Disposable {
+  /** Applies the changes in order. Rejects with the first failure. */
+  commit(): Promise<void>;
+}
+
+/**
+ * Postpones changes to a data directory until the agent has started, so that a failed start leaves
+ * the directory as it found it. Only a few fixed startup steps use it, which bounds the list.
+ */
+export class DeferredChanges {
+  #held: (() => Promise<void>)[] | undefined;
+
+  /** Applies a change immediately, or records it while changes are held. */
+  async apply(change: () => Promise<void>): Promise<void> {
+    if (this.#held === undefined) await change();
+    else this.#held.push(change);
+  }
+
+  hold(): ChangeHold {
+    const held: (() => Promise<void>)[] = [];
+    this.#held = held;
+    const release = (): void => {
+      if (this.#held === held) this.#held = undefined;
+    };
+    return {
+      commit: async () => {
+        release();
+        for (const change of held.splice(0)) await change();
+      },
+      [Symbol.dispose]: release,
+    };
+  }
+}

@@ -11,10 +11,22 @@ export async function initSwarm(port: SwarmPort, request: EngineRequest): Promis
     port.request({ ...request, method, path, query: "", body: undefined, node: port.state().nodeId, ...more });
   const { body: cluster } = await ask("GET", "/swarm", {});
   const version = (cluster as { readonly Version?: { readonly Index?: number } } | undefined)?.Version?.Index;
-  const updated = await ask("POST", "/swarm/update", { query: `version=${version}`, body: spec });
+  // An update resets what it omits, but `ForceNewCluster` must keep the settings, autolock included.
+  const body = mergeSettings((cluster as { readonly Spec?: JsonValue } | undefined)?.Spec, spec);
+  const updated = await ask("POST", "/swarm/update", { query: `version=${version}`, body });
   if (updated.status < 400) return founded;
   const { message } = updated.body as { readonly message: string };
   return { status: updated.status, body: { message: `error updating cluster settings: ${message}` } };
+}
+
+/** Overlays the settings that a request specifies. Clients send null or false for the others. */
+function mergeSettings(current: JsonValue | undefined, requested: JsonObject): JsonObject {
+  const base = isJsonObject(current) ? current : {};
+  const changes = Object.entries(requested).flatMap(([name, value]): (readonly [string, JsonValue | undefined])[] => {
+    if (isJsonObject(value)) return [[name, mergeSettings(base[name], value)]];
+    return value === null || value === false ? [] : [[name, value]];
+  });
+  return { ...base, ...Object.fromEntries(changes) };
 }
 
 /** `undefined`: there are none, and the cluster begins with the defaults. */

@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { ByteString } from "../base/byte-string.ts";
 import { byteStringToUtf8 } from "../base/byte-string.ts";
 import type { Query } from "./query.ts";
+import { surviveServer } from "./surviving-connections.ts";
 
 const NO_BODY = Buffer.alloc(0);
 
@@ -18,6 +19,8 @@ export interface CallSource {
   header(name: string): string;
   /** Has `cancel` called when the client goes before it was answered. */
   onGone(cancel: () => void): void;
+  /** Keeps the connection open for this response while the agent restarts its HTTP server. */
+  surviveRestart?(): void;
   /** Tells a client that waits for it to send its body. */
   invite(): void;
   /** The body as it comes. */
@@ -118,6 +121,11 @@ export class NodeSource implements CallSource {
     if (this.header("expect").toLowerCase() !== "100-continue") return;
     this.#response.writeContinue();
     this.#response.shouldKeepAlive = this.#request.headers.connection?.toLowerCase() !== "close";
+  }
+
+  surviveRestart(): void {
+    this.#response.shouldKeepAlive = false;
+    surviveServer(this.#request.socket);
   }
 
   onGone(cancel: () => void): void {

@@ -14,6 +14,7 @@ import type { HttpOptions, HttpServer } from "./ports.ts";
 import { resolve } from "./resolve.ts";
 import { type HttpsOptions, rejectPlainHttp, tlsOptionsOf, useTlsOptions } from "./secure.ts";
 import { finish } from "./send.ts";
+import { OpenConnections } from "./surviving-connections.ts";
 import { Turns } from "./turns.ts";
 import { onClientError, refuse } from "./wire.ts";
 
@@ -24,7 +25,10 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
   const serve = requestHandler(context);
   const servers: Front[] = [];
   const open = async (server: Server | SecureServer, address: string, protocol: "http" | "https"): Promise<string> => {
-    servers.push({ server, express: expressBefore(server, context) });
+    const express = expressBefore(server, context);
+    const connections = new OpenConnections();
+    server.on(protocol === "https" ? "secureConnection" : "connection", (socket: Socket) => connections.add(socket));
+    servers.push({ server, express, connections });
     limits.watch(server);
     server.on("connection", keepAlive);
     const bound = await listen(server, address, options.config.unixSocket);
@@ -59,6 +63,7 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
 interface Front {
   readonly server: Server | SecureServer;
   readonly express: FastPath;
+  readonly connections: OpenConnections;
 }
 
 /** Puts the fast path before node:http: connections come to it first. */
@@ -209,14 +214,16 @@ function listenAt(server: Server | SecureServer, { host, port }: HostPort): Prom
 async function close(servers: readonly Front[], { platform }: HttpOptions): Promise<void> {
   await Promise.all(
     servers.map(
-      ({ server, express }) =>
+      ({ server, express, connections }) =>
         new Promise<void>((done) => {
           server.close(() => done());
           server.closeIdleConnections();
           express.closeIdle();
           const cut = platform.clock.after(CLOSE_GRACE_MS, () => {
-            server.closeAllConnections();
             express.closeAll();
+            if (!connections.hasSurvivors) return server.closeAllConnections();
+            connections.destroyAllButSurvivors();
+            done();
           });
           server.once("close", () => cut[Symbol.dispose]());
         }),

@@ -60,6 +60,8 @@ export interface OrchestratorContext {
   onMembersChanged(listener: () => void): Disposable;
   /** Servers that do not answer this leader, by their agents' ids. It hears that sooner than gossip does, above all of the leader before it. */
   silentServers(): ReadonlySet<string>;
+  /** Removes another server from the Raft configuration, if it is in it. Rejects as `write` does. */
+  removeServer(agentId: string): Promise<void>;
   /** Raft's leader by its agent's id; `undefined` while there is none. */
   leader(): string | undefined;
 }

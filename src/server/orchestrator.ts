@@ -31,6 +31,10 @@ export function orchestratorContext(context: ServerContext, pool: MemberSource |
     onMembersChanged: (listener) => lost.onChange(listener),
     silentServers: () =>
       new Set(raft.status().peers.flatMap(({ id, lastContactMs = Number.POSITIVE_INFINITY }) => (lastContactMs > silentServerMs ? [id] : []))),
+    removeServer: async (agentId) => {
+      const server = raft.status().configuration.servers.find(({ id }) => id === agentId);
+      if (server !== undefined && server.id !== settings.id) await raft.changeMembership({ kind: "remove", id: server.id });
+    },
     leader: () => leadership.view.leader?.id,
   };
 }

@@ -1,29 +1,80 @@
 import { passBugs } from "../base/assert.ts";
-import { messageOf } from "../base/errors.ts";
+import { KvorumError, messageOf } from "../base/errors.ts";
 import type { RunningNode } from "../node/index.ts";
 import { followTables } from "../orchestrator/index.ts";
-import type { Logger } from "../platform/index.ts";
+import { type Clock, type Logger, pause } from "../platform/index.ts";
 import type { DataEncryption } from "../storage/index.ts";
+import { CATCH_UP_POLL_MS, CATCH_UP_TIMEOUT_MS, ENROL_AGAIN_MS } from "./limits.ts";
+import { authorities } from "./node-calls.ts";
 
-/** A manager encrypts its data with the unlock key of its cluster, as soon as that has one or another. */
-export function followUnlockKey({ state }: RunningNode, encryption: DataEncryption, logger: Logger): Disposable {
-  const heed = (): void => {
-    const { cluster } = state.swarm.view();
-    // The row's own index would go backwards when a restore brings back an older row.
-    if (cluster !== undefined) reported(encryption.autolock(cluster.unlockKey, state.lastIndex), logger);
-  };
-  heed();
-  return followTables(state, ["clusters"], heed);
+export interface AutolockOptions {
+  readonly agent: RunningNode;
+  readonly encryption: DataEncryption;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Aborts when the agent stops. */
+  readonly signal: AbortSignal;
 }
 
-/** Other agents have nothing that has to wait for an operator. */
-export function endAutolock(encryption: DataEncryption, logger: Logger): void {
-  if (!encryption.locked) reported(encryption.endAutolock(), logger);
+/** Keeps a manager's data directory protected by the unlock key that its cluster shows. */
+export class Autolock implements Disposable {
+  readonly #options: AutolockOptions;
+  readonly #subscription: Disposable;
+  /** While a server replays its log, it passes through keys that the operator has discarded. */
+  #caughtUp = false;
+
+  constructor(options: AutolockOptions) {
+    this.#options = options;
+    this.#subscription = followTables(options.agent.state, ["clusters"], () => {
+      if (this.#caughtUp) void this.#apply();
+    });
+  }
+
+  /** Starts following the cluster's key. Retries until a leader responds or the agent stops. */
+  async follow(): Promise<void> {
+    const { clock, signal } = this.#options;
+    while (!signal.aborted && !(await this.sync())) await pause(clock, ENROL_AGAIN_MS, signal);
+  }
+
+  /**
+   * Waits until this server has the leader's current key and has applied it to the data directory.
+   * Returns false if it could not catch up with a leader. Failures of the disk are logged.
+   */
+  async sync(): Promise<boolean> {
+    const { agent, clock, signal } = this.#options;
+    try {
+      // The index of this read is that of the cluster row, which also holds the unlock key.
+      const { meta } = await authorities(agent.ownBackend, { minIndex: 0, signal });
+      for (const deadline = clock.now() + CATCH_UP_TIMEOUT_MS; agent.state.lastIndex < meta.index; ) {
+        if (signal.aborted || clock.now() > deadline) return false;
+        await pause(clock, CATCH_UP_POLL_MS, signal);
+      }
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      return false;
+    }
+    this.#caughtUp = true;
+    await this.#apply();
+    return true;
+  }
+
+  [Symbol.dispose](): void {
+    this.#subscription[Symbol.dispose]();
+  }
+
+  async #apply(): Promise<void> {
+    const { agent, encryption, logger, signal } = this.#options;
+    const { cluster } = agent.state.swarm.view();
+    if (cluster !== undefined && !signal.aborted) await setUnlockKey(encryption, cluster.unlockKey, logger);
+  }
 }
 
-function reported(change: Promise<void>, logger: Logger): void {
-  change.catch((error: unknown) => {
+/** Applies an unlock key, or turns autolock off if it is empty. Logs a failure. */
+export async function setUnlockKey(encryption: DataEncryption, key: string, logger: Logger): Promise<void> {
+  try {
+    await encryption.autolock(key);
+  } catch (error) {
     passBugs(error);
-    logger.error("Cannot change the key of the data directory", { error: messageOf(error) });
-  });
+    logger.error("Failed to change the key of the data directory; it still opens with the previous key", { error: messageOf(error) });
+  }
 }

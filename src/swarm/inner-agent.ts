@@ -1,3 +1,4 @@
+import { passBugs } from "../base/assert.ts";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import type { Override, RuntimeConfig } from "../config/index.ts";
 import { type Introduced, introduce, type NodeOptions, type RunningClient, type RunningNode, type StopReason, startAgent } from "../node/index.ts";
@@ -19,6 +20,8 @@ export interface Change {
   readonly leaves: boolean;
   /** Done while no agent runs and nobody has the data directory. */
   readonly between?: () => Promise<void>;
+  /** Reverts `between` if the change fails, before the previous agent starts again. */
+  readonly undo?: () => Promise<void>;
 }
 
 /**
@@ -96,7 +99,12 @@ export class InnerAgent implements AsyncDisposable {
       await change.between?.();
       await this.#begin(change.state);
     } catch (error) {
-      this.#options.platform.log.logger.error("Cannot start in the new role; going back", { error: messageOf(error) });
+      const { logger } = this.#options.platform.log;
+      logger.error("Cannot start in the new role; going back", { error: messageOf(error) });
+      await change.undo?.().catch((failure: unknown) => {
+        passBugs(failure);
+        logger.error("Failed to revert the data directory", { error: messageOf(failure) });
+      });
       await this.#begin(before);
       throw error;
     } finally {

@@ -38,3 +38,7 @@ export const HAND_OVER_MS = 10_000;
 export const HAND_OVER_LOOK_MS = 20;
 /** How long a stopping agent waits for the leader to record the stop. There may be no leader. */
 export const STOP_ANNOUNCEMENT_MS = 3_000;
+/** How long a request about the unlock key waits for this manager to catch up with the leader. */
+export const CATCH_UP_TIMEOUT_MS = 10_000;
+/** A follower usually learns of a commit within a few milliseconds. */
+export const CATCH_UP_POLL_MS = 10;

@@ -37,6 +37,7 @@ export interface Membership {
 export type MembershipState = "configured" | "alone" | "locked" | Membership;
 
 const FILE = "swarm.json";
+const CLUSTER_FILES = [FILE, "acl-tokens.json", "serf/local.keyring", "serf/remote.keyring"];
 
 /** The membership kept in a data directory. */
 export class MembershipFile {
@@ -69,6 +70,19 @@ export class MembershipFile {
       await this.#files.makeFolder(this.#folder);
       await this.#files.replace(this.#path, Buffer.from(`${JSON.stringify(membership, undefined, 2)}\n`));
     });
+  }
+
+  /** Reads the files that joining a cluster overwrites. The returned function puts them back. */
+  async checkpoint(): Promise<() => Promise<void>> {
+    if (this.#folder === "") return async () => undefined;
+    const hadStore = (await this.#files.list(join(this.#folder, "raft"))).length > 0;
+    const paths = CLUSTER_FILES.map((name) => join(this.#folder, name));
+    const saved = await Promise.all(paths.map(async (path) => ({ path, content: await this.#files.read(path) })));
+    return () =>
+      this.#writes.run(async () => {
+        for (const { path, content } of saved) await (content === undefined ? this.#files.remove(path) : this.#files.replace(path, content));
+        if (!hadStore) await this.forgetStore();
+      });
   }
 
   /** Takes away what this agent had of its cluster. What is its own (its id, its services and checks) stays. */

@@ -24,7 +24,11 @@ export function swarmPort(node: SwarmNode, token = ""): SwarmPort {
     checkHost: async (access) => node.agent.access?.checkHost(token, access),
     checkSwarm: async (action) => node.agent.access?.checkSwarm(token, action),
     accessorId: async () => (await node.agent.access?.accessorId(token)) ?? "",
-    request: (request) => askLeader(node.agent, { backend: backend(), request, token }),
+    request: async (request) => {
+      const response = await askLeader(node.agent, { backend: backend(), request, token });
+      if (concernsUnlockKey(request)) await node.syncUnlockKey();
+      return response;
+    },
     init: (request) => oneByOne(() => init(node, request)),
     join: (request) => oneByOne(() => join(node, request)),
     leave: (options) => oneByOne(() => leave(node, options)),
@@ -34,6 +38,11 @@ export function swarmPort(node: SwarmNode, token = ""): SwarmPort {
     programmed: async (networkId) => node.overlay?.programmed(networkId),
     onEvent: (listener) => node.onEvent(listener),
   };
+}
+
+/** Reports whether a request can change or show the unlock key. */
+export function concernsUnlockKey({ path }: EngineRequest): boolean {
+  return path === "/swarm/update" || path === "/swarm/unlockkey";
 }
 
 /** Without a leader a manager lists the networks that it knows of: those of its engine, which stand in the same list, are there all the same. */

@@ -16,7 +16,8 @@ interface ManagersSeen {
 /** The managers of a cluster as one of them sees them. */
 export function managersSeenBy(agent: RunningNode | RunningClient): ManagersSeen {
   if (!("raft" in agent)) return { reachable: 0, unreachable: 0, leader: false };
-  const servers = agent.members().filter(({ server, status }) => server && status !== "left");
-  const reachable = servers.filter(({ status }) => status === "alive").length;
-  return { reachable, unreachable: servers.length - reachable, leader: agent.raft.status().leader !== undefined };
+  const { configuration, leader } = agent.raft.status();
+  const alive = new Set(agent.members().flatMap(({ id, status }) => (status === "alive" ? [id] : [])));
+  const reachable = configuration.servers.filter(({ id }) => alive.has(id)).length;
+  return { reachable, unreachable: configuration.servers.length - reachable, leader: leader !== undefined };
 }

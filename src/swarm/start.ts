@@ -10,7 +10,7 @@ import { InnerAgent, type InnerOptions } from "./inner-agent.ts";
 import { MembershipFile } from "./membership.ts";
 import { overlayHere } from "./overlay-here.ts";
 import { firstTokenOf, isOpenWhileLocked, ownRequest } from "./own-requests.ts";
-import { swarmPort } from "./port.ts";
+import { concernsUnlockKey, swarmPort } from "./port.ts";
 import { SwarmNode } from "./swarm-node.ts";
 import type { AgentEnvironment } from "./task-runner.ts";
 
@@ -44,7 +44,10 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
       return member?.state().nodeId ?? "";
     },
     answer: (request, token) => (member === undefined ? undefined : ownRequest(swarmPort(member, firstTokenOf(request) || token), request)),
-    refine: async (request, response) => (member === undefined ? response : asSeenBy(swarmPort(member), request, response)),
+    refine: async (request, response) => {
+      if (concernsUnlockKey(request)) await member?.syncUnlockKey();
+      return member === undefined ? response : asSeenBy(swarmPort(member), request, response);
+    },
     needsNoToken: (request) => member !== undefined && isOpenWhileLocked(swarmPort(member), request),
     logs: (request, { token, signal }) =>
       member !== undefined && isOfLogs(request.method, request.path)

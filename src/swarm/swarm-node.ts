@@ -13,7 +13,7 @@ import type { DataEncryption } from "../storage/index.ts";
 import { Traffic } from "../traffic/index.ts";
 import { accessWarning, logAccessWarning } from "./access-warning.ts";
 import { type ManagerAddresses, managerAddresses, split } from "./addresses.ts";
-import { endAutolock, followUnlockKey } from "./autolock.ts";
+import { Autolock, setUnlockKey } from "./autolock.ts";
 import { Credentials } from "./credentials.ts";
 import { announceStop, giveBackAccess, handOver } from "./departure.ts";
 import { gatherLogs } from "./gather-logs.ts";
@@ -53,6 +53,9 @@ export class SwarmNode implements AsyncDisposable {
   /** Clients keep their connections while the agent changes its place. */
   readonly #traffic: Traffic;
   #tasks: NodeTasks | undefined;
+  #autolock: Autolock | undefined;
+  /** Settles when an agent that is not a manager has stopped using an unlock key. */
+  #autolockEnded: Promise<void> = Promise.resolve();
   #takesNodesAs: RunningNode | undefined;
 
   constructor(parts: SwarmNodeParts) {
@@ -151,6 +154,15 @@ export class SwarmNode implements AsyncDisposable {
     await this.#parts.inner.change({ state: (await this.#parts.file.read()) ?? "configured", leaves: false });
   }
 
+  /**
+   * Waits until the data directory opens with the cluster's current unlock key, or without one.
+   * Requests that change or show the key call this first, so a crash right after them is harmless.
+   */
+  async syncUnlockKey(): Promise<void> {
+    await this.#autolockEnded;
+    await this.#autolock?.sync();
+  }
+
   /** Leaves the cluster, and takes away what this agent had of it. */
   async forget(): Promise<void> {
     const leaver = { agent: this.agent, admission: this.#admission, tasks: this.#tasks, logger: this.#logger };
@@ -159,6 +171,7 @@ export class SwarmNode implements AsyncDisposable {
     await giveBackAccess(leaver, this.membership);
     this.#traffic.forget();
     await this.#parts.inner.change({ state: "alone", leaves: true, between: () => this.#forgetCluster() });
+    await this.syncUnlockKey();
   }
 
   async #forgetCluster(): Promise<void> {
@@ -185,14 +198,17 @@ export class SwarmNode implements AsyncDisposable {
     await this.#traffic[Symbol.asyncDispose]();
   }
 
-  /** Makes the agent something else, and keeps it for the next start. */
+  /** Changes the agent's role and stores it for the next start. A failure leaves both as they were. */
   async change(change: Change): Promise<void> {
     const { inner, file } = this.#parts;
+    let restoreFiles: (() => Promise<void>) | undefined;
     await inner.change({
       ...change,
+      undo: async () => restoreFiles?.(),
       between: async () => {
         await change.between?.();
         if (typeof change.state !== "object") return;
+        restoreFiles = await file.checkpoint();
         if (this.membership === undefined && change.state.access !== undefined) await file.forgetTokens();
         await file.write(change.state);
       },
@@ -219,6 +235,7 @@ export class SwarmNode implements AsyncDisposable {
     const done = new AbortController();
     const described = this.#tasks?.described().then(() => done.abort());
     await Promise.race([described, pause(this.clock, DESCRIPTION_MS, done.signal)]);
+    await this.syncUnlockKey();
     return admitted;
   }
 
@@ -226,8 +243,8 @@ export class SwarmNode implements AsyncDisposable {
     this.#admission.reset();
     const scope = new Scope((name, error) => this.#logger.error("Task failed", { task: name, error: messageOf(error) }));
     scope.spawn("certificate", (signal) => this.#credentials.keepCertificate(agent, signal));
-    const { platform, environment, engine, overlay, encryption } = this.#parts;
-    if (!("raft" in agent) && encryption !== undefined) endAutolock(encryption, this.#logger);
+    const { platform, environment, engine, overlay } = this.#parts;
+    const autolock = this.#startAutolock(agent, scope);
     const tasks = scope.use(new NodeTasks({ agent, platform, logger: this.#logger, environment, engine, overlay, traffic: this.#traffic }));
     this.#tasks = tasks;
     scope.use(
@@ -241,7 +258,7 @@ export class SwarmNode implements AsyncDisposable {
           this.#admission.accept(admitted);
           scope.spawn("access warning", () => logAccessWarning(agent, this.membership, this.#logger));
           void this.#keep(admitted);
-          if ("raft" in agent && encryption !== undefined) scope.use(followUnlockKey(agent, encryption, this.#logger));
+          if (autolock !== undefined) scope.spawn("autolock", () => autolock.follow());
           scope.use(this.#traffic.follow(trafficPort(agent, admitted.nodeId)));
           tasks.runAs(admitted.nodeId, work);
           this.#credentials.follow(agent, { nodeId: admitted.nodeId, scope });
@@ -257,6 +274,16 @@ export class SwarmNode implements AsyncDisposable {
     return {
       [Symbol.dispose]: () => inBackground(scope[Symbol.asyncDispose](), (error) => this.#logger.error("Cannot end cleanly", { error: messageOf(error) })),
     };
+  }
+
+  /** Only managers lock their data directory. A locked one keeps its key until it is unlocked. */
+  #startAutolock(agent: RunningNode | RunningClient, scope: Scope): Autolock | undefined {
+    const { encryption, inner } = this.#parts;
+    this.#autolock = undefined;
+    if (encryption === undefined || inner.state === "locked") return undefined;
+    if ("raft" in agent) this.#autolock = scope.use(new Autolock({ agent, encryption, clock: this.clock, logger: this.#logger, signal: scope.signal }));
+    else this.#autolockEnded = setUnlockKey(encryption, "", this.#logger);
+    return this.#autolock;
   }
 
   /** The cluster wants this node to be something else. What its operator made it is left alone: then the cluster's row is about to follow. */

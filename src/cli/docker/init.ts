@@ -1,7 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { TransportError } from "../../client/index.ts";
 import type { DockerCall, DockerCommand } from "./command.ts";
-import { EngineApi, HTTP_ROOT } from "./engine-api.ts";
+import { EngineApi, EngineRefusal, HTTP_ROOT } from "./engine-api.ts";
+import { textIn } from "./json.ts";
 import { FILE, type JoinCommands, prepareAgent } from "./prepare-agent.ts";
 import { ADDRESSES, addressesOf, joinCommand, moved } from "./swarm.ts";
 
@@ -33,9 +34,16 @@ Where no agent runs yet, it writes the configuration of one and says how to star
     }
     using client = api.client.withToken(accessToken);
     const later = new EngineApi(client, HTTP_ROOT);
-    await moved(call, "/swarm/init", { body: { ...addressesOf(flags), Spec: { Labels: {} }, AccessToken: accessToken }, later });
-    const [server, worker] = [await joinCommand(later, "manager"), await joinCommand(later, "worker")];
-    terminal.print(`This agent is now the first server of a new cluster.\n\n${firstSteps({ accessToken, server, worker })}`);
+    try {
+      await moved(call, "/swarm/init", { body: { ...addressesOf(flags), Spec: { Labels: {} }, AccessToken: accessToken }, later });
+      const [server, worker] = [await joinCommand(later, "manager"), await joinCommand(later, "worker")];
+      terminal.print(`This agent is now the first server of a new cluster.\n\n${firstSteps({ accessToken, server, worker })}`);
+    } catch (error) {
+      // The token exists only in this process. Without it, a cluster that did form is inaccessible.
+      if (await mayHaveFormed(later, error))
+        terminal.error(`The cluster may have been created despite the error below. Its management token is ${accessToken}`);
+      throw error;
+    }
     return 0;
   },
 };
@@ -54,6 +62,13 @@ To add a worker:
 
     ${worker}
 `;
+}
+
+/** Returns false if the agent rejected the request outright, or is still outside any cluster. */
+async function mayHaveFormed(api: EngineApi, error: unknown): Promise<boolean> {
+  if (error instanceof EngineRefusal && (error.status < 500 || error.status === 503)) return false;
+  const info = await api.object("/info").catch(() => ({}));
+  return textIn(info, "Swarm.LocalNodeState") !== "inactive";
 }
 
 async function isRunning({ api }: DockerCall): Promise<boolean> {

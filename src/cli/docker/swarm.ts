@@ -14,6 +14,7 @@ import { nanoseconds } from "./spec/policies.ts";
 /** How often an agent that is becoming something else is asked whether it is there again, and how long. */
 const ASK_MS = 200;
 const PATIENCE = 150;
+const UNLOCK_KEY_TRIES = 50;
 
 export const ADDRESSES: readonly DockerFlag[] = [
   { name: "advertise-addr", kind: "string", help: "Advertised address (format: <ip|interface>[:port])" },
@@ -58,11 +59,14 @@ export const swarmInit: DockerCommand = {
       Spec: withSettings({ Labels: {} }, flags),
     };
     await moved(call, "/swarm/init", { body });
-    const nodeId = textIn(await api.object("/info"), "Swarm.NodeID");
-    terminal.print(`Swarm initialized: current node (${nodeId}) is now a manager.\n`);
-    await printJoin(call, "worker");
-    await printJoin(call, "manager");
-    if (flags.bool("autolock")) await printUnlockKey(call);
+    try {
+      const nodeId = textIn(await api.object("/info"), "Swarm.NodeID");
+      terminal.print(`Swarm initialized: current node (${nodeId}) is now a manager.\n`);
+      await printJoin(call, "worker");
+      await printJoin(call, "manager");
+    } finally {
+      if (flags.bool("autolock")) await printUnlockKey(call);
+    }
     return 0;
   },
 };
@@ -256,30 +260,40 @@ async function update({ api }: DockerCall, swarm: JsonObject, spec: JsonObject, 
 }
 
 /**
- * Changes the place of the agent that is asked. It starts anew meanwhile, which may cut this very connection: then it is asked again until it is there, as `later`
- * where it then wants another token.
+ * Sends a request that changes the agent's membership. The agent responds after it has restarted in
+ * its new role. If the connection is lost instead, because the agent crashed or is an older version,
+ * this polls the agent's state (through `later`, if the token changes) and prints a warning.
  */
-export async function moved({ api }: DockerCall, path: string, { later = api, ...question }: EngineQuestion & { readonly later?: EngineApi }): Promise<void> {
-  const unlocks = path === "/swarm/unlock";
-  // Other managers may still be locked: the cluster is there when enough of them are not.
-  const isThere = (state: string): boolean => (path === "/swarm/leave" ? state === "inactive" : unlocks ? state !== "locked" : state === "active");
+export async function moved(
+  { api, terminal }: DockerCall,
+  path: string,
+  { later = api, ...question }: EngineQuestion & { readonly later?: EngineApi },
+): Promise<void> {
   try {
     await api.ask("POST", path, question);
-    return;
   } catch (error) {
     if (!(error instanceof TransportError) || error.message.includes("connection refused")) throw error;
+    await waitForMembership(later, path);
+    if (path === "/swarm/init")
+      terminal.error("Warning: the agent closed the connection before it confirmed the request. The swarm exists, but check its settings with `kvorum info`.");
   }
+}
+
+async function waitForMembership(api: EngineApi, path: string): Promise<void> {
+  const unlocks = path === "/swarm/unlock";
+  // Other managers may still be locked, so an unlocked one need not become active.
+  const isDone = (state: string): boolean => (path === "/swarm/leave" ? state === "inactive" : unlocks ? state !== "locked" : state === "active");
   for (let tries = 0; tries < PATIENCE; tries++) {
     await pause(ASK_MS);
     try {
-      if (isThere(textIn(await later.object("/info"), "Swarm.LocalNodeState"))) return;
+      if (isDone(textIn(await api.object("/info"), "Swarm.LocalNodeState"))) return;
     } catch (error) {
       if (error instanceof TransportError) continue;
-      if (unlocks) return; // it asks for a token again, which it did not while it was locked
+      if (unlocks) return; // Only an unlocked agent requires a token.
       throw error;
     }
   }
-  throw new BadRequestError("The agent has not come back in time: look at its log, and at `kvorum info`");
+  throw new BadRequestError("The agent closed the connection, and the outcome of the request is unknown. Check its log and `kvorum info`");
 }
 
 async function printJoin({ api, terminal }: DockerCall, role: "worker" | "manager"): Promise<void> {
@@ -294,8 +308,16 @@ export async function joinCommand(api: EngineApi, role: "worker" | "manager"): P
   return `kvorum swarm join --token ${token} ${textIn(own, "Addr")}`;
 }
 
+/** Never prints an empty key. An older agent turns autolock on some seconds after `swarm init`. */
 async function printUnlockKey({ api, terminal }: DockerCall): Promise<void> {
-  const key = textIn(await api.object("/swarm/unlockkey"), "UnlockKey");
+  const read = async (): Promise<string> => textIn(await api.object("/swarm/unlockkey"), "UnlockKey");
+  let key = await read();
+  for (let tries = 0; key === "" && tries < UNLOCK_KEY_TRIES; tries++) {
+    await pause(ASK_MS);
+    key = await read();
+  }
+  if (key === "")
+    throw new BadRequestError("The swarm has no unlock key: autolock is not on. Run `kvorum swarm update --autolock` before you restart a manager");
   terminal.print(
     `To unlock a swarm manager after it restarts, run the \`kvorum swarm unlock\`\ncommand and provide the following key:\n\n    ${key}\n\nPlease remember to store this key in a password manager, since without it you\nwill not be able to restart the manager.`,
   );

@@ -65,6 +65,8 @@ async function handle(call: Call, context: RouteContext): Promise<Answer> {
     return bytesAnswer("application/vnd.docker.raw-stream", logs);
   }
   if (logs !== undefined) return shown(logs);
+  // These requests restart the agent inside its process, and the client needs their real outcome.
+  if (PLACE.has(request.path) || request.path === "/swarm/unlock") call.source.surviveRestart?.();
   const own = swarm?.answer(request, token);
   if (own !== undefined) return shown(await own);
   const waited = call.method === "GET" ? WAITED[request.path] : undefined;

@@ -64,6 +64,8 @@ export const updateNode: Handler = async (call) => {
   if (node.spec.Role === "manager" && spec.Role === "worker") checkDemotion(call, node);
   if (version <= (node.changedOn ?? 0) || version < node.createIndex || version > node.modifyIndex) throw outOfSequence();
   await write(call, { table: "nodes", seen: node.modifyIndex, put: { ...withoutTimes(node), spec, changedOn: node.modifyIndex } });
+  // A running manager leaves Raft by itself. One that is down would count towards the quorum forever.
+  if (node.spec.Role === "manager" && spec.Role === "worker" && node.status.state === "down") await call.context.removeServer(node.agentId);
   return EMPTY;
 };
 
@@ -96,6 +98,7 @@ export const removeNode: Handler = async (call) => {
   }
   if (!looseFlag(call, "force") && node.status.state === "ready") throw refusal("FailedPrecondition", `node ${node.id} is not down and can't be removed`);
   await write(call, { table: "nodes", seen: node.modifyIndex, delete: node.id }, ...banned(call, node));
+  await context.removeServer(node.agentId);
   return EMPTY;
 };
 

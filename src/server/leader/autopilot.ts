@@ -79,6 +79,7 @@ export class Autopilot {
     for (const member of newcomers(this.#context)) if (!term.closed) await admit(this.#context, member, this.#told);
     if (!term.closed) await this.#promote();
     if (!term.closed) await this.#removeLeft();
+    if (!term.closed) await this.#removeDemoted();
     if (!term.closed && this.config().cleanupDeadServers) await this.#prune();
   }
 
@@ -157,6 +158,22 @@ export class Autopilot {
     for (const { id, name } of raft.status().configuration.servers) {
       if (!left.has(id) || id === settings.id) continue;
       logger.info("Removing server that left", { server: name, id });
+      await raft.changeMembership({ kind: "remove", id });
+    }
+  }
+
+  /** Removes servers that cannot leave by themselves: removed nodes, and demoted ones that are down. */
+  async #removeDemoted(): Promise<void> {
+    const { raft, state, settings, logger } = this.#context;
+    const { cluster, nodes } = state.swarm.view();
+    const inTouch = this.#inTouch();
+    const isDemoted = (agentId: string): boolean =>
+      [...nodes.entries()].some(
+        ([, node]) => node.agentId === agentId && node.spec.Role === "worker" && node.observedRole === "manager" && node.status.state === "down",
+      );
+    for (const { id, name } of raft.status().configuration.servers) {
+      if (id === settings.id || (cluster?.removedAgents?.[id] === undefined && (inTouch.has(id) || !isDemoted(id)))) continue;
+      logger.info("Removing server that is no longer a manager", { server: name, id });
       await raft.changeMembership({ kind: "remove", id });
     }
   }

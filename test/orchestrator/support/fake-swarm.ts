@@ -231,6 +231,7 @@ export class FakeSwarm implements AsyncDisposable {
         return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
       },
       silentServers: () => this.silent,
+      removeServer: async () => undefined,
       leader: () => "leader",
     };
   }

@@ -34,6 +34,8 @@ describe("a cluster that lost its quorum for good", { timeout: 400_000 }, () => 
     const [one, two] = cluster.servers;
     assert(one !== undefined && two !== undefined);
     await until("the first has it itself", async () => (await one.api.get("kept", "stale")) === "yes");
+    // A server can apply a committed entry before its own copy is on disk.
+    await one.stop();
     await Promise.all(cluster.servers.map((server) => server.kill()));
     const asked = recover(one);
     assert.notEqual(asked.status, 0, "nothing is done before the loss is accepted");

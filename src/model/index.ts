@@ -28,6 +28,7 @@ export { type ExpansionContext, expandContainerSpec, expandPayload, taskName } f
 export type { ExplainedTask, Explanation, RebalancePlan, VolumeRelease } from "./swarm/explanation.ts";
 export { isSwarmId, newSwarmId } from "./swarm/ids.ts";
 export type * from "./swarm/logs.ts";
+export * from "./swarm/network-options.ts";
 export { isProcessImage } from "./swarm/process-image.ts";
 export { isProcessUlimit, unsupportedProcessOptions } from "./swarm/process-options.ts";
 export * from "./swarm/rows.ts";

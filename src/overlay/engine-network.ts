@@ -1,9 +1,8 @@
 import { KvorumError } from "../base/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject } from "../base/json.ts";
-import type { NetworkRow } from "../model/index.ts";
+import { isEncryptedNetwork, type NetworkRow, OVERLAY_OPTIONS } from "../model/index.ts";
 import { DRIVER } from "./names.ts";
 
-const VXLAN_OPTION = "com.docker.network.driver.overlay.vxlanid_list";
 /** Where the engine puts the options of a network, and whether it has a way out. */
 const GENERIC = "com.docker.network.generic";
 const INTERNAL = "com.docker.network.internal";
@@ -33,21 +32,15 @@ export interface EngineSettings {
   readonly IPAM: JsonObject;
 }
 
-/** Docker docs, overlay networks: `--opt encrypted`. */
-export function isEncrypted({ spec }: NetworkRow): boolean {
-  const { encrypted } = spec.Options;
-  return encrypted !== undefined && !["0", "f", "false"].includes(encrypted.toLowerCase());
-}
-
 /** What the engine is told to make a network that this driver carries. Throws `config` for one that lacks what only the cluster can give. */
 export function settingsOf(network: NetworkRow, { port, mtu, local }: Pick<EngineNetwork, "port" | "mtu" | "local">): EngineSettings {
   const { id, spec, ipam, driverOptions } = network;
-  const [vxlanId = ""] = (driverOptions[VXLAN_OPTION] ?? "").split(",");
+  const [vxlanId = ""] = (driverOptions[OVERLAY_OPTIONS.vxlanIds] ?? "").split(",");
   if (vxlanId === "") throw new KvorumError("config", `network ${spec.Name} has no VXLAN id yet`);
   const configs = ipam.Config.map(({ Subnet, Gateway }) => ({ ...(Subnet === undefined ? {} : { Subnet }), ...(Gateway === undefined ? {} : { Gateway }) }));
   return {
     Driver: DRIVER,
-    Options: { id, vxlan: vxlanId, port: String(port), mtu: String(mtu), local, encrypted: String(isEncrypted(network)) },
+    Options: { id, vxlan: vxlanId, port: String(port), mtu: String(mtu), local, encrypted: String(isEncryptedNetwork(network)) },
     IPAM: { Driver: DRIVER, Options: { id }, Config: configs },
   };
 }

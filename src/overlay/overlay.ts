@@ -2,10 +2,19 @@ import { KvorumError, messageOf } from "../base/errors.ts";
 import type { JsonObject } from "../base/json.ts";
 import type { Scope } from "../base/scope.ts";
 import { Reconciler } from "../hostnet/index.ts";
-import type { NetworkRow, NodeNetworks, ProgrammedNetwork, Read } from "../model/index.ts";
+import {
+  isEncryptedNetwork,
+  type MissingCapabilities,
+  type NetworkRow,
+  type NodeNetworks,
+  OVERLAY_OPTIONS,
+  type ProgrammedNetwork,
+  parseMtuOption,
+  type Read,
+} from "../model/index.ts";
 import { type Logger, leaveStandIn, NamespaceNetwork, type Network, pause, type RealPlatform, relieveStandIn } from "../platform/index.ts";
 import { Devices } from "./devices.ts";
-import { decodeListedNetwork, type EngineNetwork, type EngineSettings, isEncrypted, settingsOf } from "./engine-network.ts";
+import { decodeListedNetwork, type EngineNetwork, type EngineSettings, settingsOf } from "./engine-network.ts";
 import { Kernel, namespacePath } from "./kernel.ts";
 import { KnownNetworks } from "./known-networks.ts";
 import { RETRY_MAX_MS, RETRY_MIN_MS, TUNNEL_BYTES, USUAL_MTU, VXLAN_BYTES } from "./limits.ts";
@@ -153,10 +162,24 @@ export class Overlay {
   /** What the engine is told to make a network. Rejects with `unavailable` for an encrypted one where nothing can encrypt. */
   async settingsOf(network: NetworkRow): Promise<EngineSettings> {
     await this.#heard;
-    const encrypted = isEncrypted(network);
+    const encrypted = isEncryptedNetwork(network);
     if (encrypted) await this.#tunnel.check();
-    const mtu = (await this.#mtu()) - VXLAN_BYTES[this.#version] - (encrypted ? TUNNEL_BYTES[this.#version] : 0);
+    const option = parseMtuOption(network.spec.Options);
+    // Earlier versions stored any value and ignored it. Their networks have to keep working.
+    if (option === "invalid") this.#with.logger.warn(`Ignoring an invalid ${OVERLAY_OPTIONS.mtu}`, { network: network.spec.Name });
+    const mtu = (typeof option === "number" ? option : await this.#mtu()) - VXLAN_BYTES[this.#version] - (encrypted ? TUNNEL_BYTES[this.#version] : 0);
     return settingsOf(network, { port: this.#port, mtu, local: this.#version === 6 ? this.#address : "" });
+  }
+
+  /** Reports whether this node lacks what encrypted networks need. */
+  async missingCapabilities(): Promise<MissingCapabilities> {
+    try {
+      await this.#tunnel.check();
+      return {};
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      return { "encrypted-overlay": { reason: error.message } };
+    }
   }
 
   /** What the kernel has of a network; `undefined`: no container of this node is on it. */
@@ -264,7 +287,7 @@ export class Overlay {
 
   /** The tunnel is there for as long as a task of this node needs it. */
   async #followKeys({ networks, nodes }: NodeNetworks, { nodeId, publish }: OverlaySource): Promise<void> {
-    const encrypted = networks.filter(({ network }) => isEncrypted(network));
+    const encrypted = networks.filter(({ network }) => isEncryptedNetwork(network));
     if (encrypted.length === 0) return this.#tunnel.close();
     try {
       await this.#openTunnel();

@@ -43,6 +43,7 @@ export class Tunnel {
   #peers: readonly TunnelPeer[] | undefined;
   /** Whether it is known that an earlier life has left none. */
   #looked = false;
+  #isSupported = false;
   readonly #turns = new SerialQueue(MAX_WAITING_CHANGES);
 
   constructor(kernel: Kernel, clock: Clock) {
@@ -57,17 +58,16 @@ export class Tunnel {
 
   /** Rejects with `unavailable` where nothing can encrypt, and says what to install. */
   async check(): Promise<void> {
-    if (this.#place !== undefined) return;
+    if (this.#isSupported) return;
     const missing =
-      (what: string) =>
+      (remedy: string) =>
       (error: unknown): never => {
-        throw new KvorumError("unavailable", `it is encrypted, and ${what}: install wireguard-tools, and wireguard-go where the kernel has no WireGuard`, {
-          cause: error,
-        });
+        throw new KvorumError("unavailable", `Encrypted networks need WireGuard; ${remedy}`, { cause: error });
       };
-    await this.#kernel.run("wg", "--version").catch(missing("this node has no WireGuard"));
-    const probe = `ip link add ${TUNNEL}0 type wireguard && ip link del ${TUNNEL}0 || command -v wireguard-go`;
-    await this.#kernel.run("sh", "-c", probe).catch(missing("the kernel of this node has no WireGuard"));
+    await this.#kernel.run("wg", "--version").catch(missing("install wireguard-tools"));
+    const probe = `unshare --net ip link add ${TUNNEL} type wireguard || command -v wireguard-go`;
+    await this.#kernel.run("sh", "-c", probe).catch(missing("install wireguard-go, or use a kernel that has WireGuard"));
+    this.#isSupported = true;
   }
 
   /** Makes the tunnel, or finds that of an earlier life. Rejects with `unavailable`, and says what to install. */

@@ -13,6 +13,8 @@ export const STOP_GRACE_MS = 10_000;
 export const STOP_EXTRA_MS = 30_000;
 /** How soon a network for containers that are no tasks is made again when the engine was away or refused it. */
 export const OFFER_AGAIN_MS = 500;
+/** Interval at which the agent checks that the engine still has the attachable networks. */
+export const OFFER_CHECK_MS = 30_000;
 /** Containers that join their networks within so long are looked for together. */
 export const ATTACHED_TOGETHER_MS = 50;
 /** The node's description is read again so often. */

@@ -15,10 +15,13 @@ export interface OverlayHereOptions {
   readonly engine: string | undefined;
 }
 
-/** Networks that join this node's containers to those of others; `undefined` where this agent cannot make them. */
-export async function overlayHere(scope: Scope, { platform, environment, dataDir, engine }: OverlayHereOptions): Promise<Overlay | undefined> {
-  // An engine elsewhere has its containers elsewhere.
-  if (engine === undefined || !engine.startsWith("unix:")) return undefined;
+/** The node's overlay networks, or the reason why it cannot carry any. */
+export type OverlayStatus = { readonly overlay: Overlay; readonly overlayError: undefined } | { readonly overlay: undefined; readonly overlayError: string };
+
+/** Sets up overlay networks if the agent's privileges, tools and kernel allow it. */
+export async function overlayHere(scope: Scope, { platform, environment, dataDir, engine }: OverlayHereOptions): Promise<OverlayStatus> {
+  if (engine === undefined || !engine.startsWith("unix:"))
+    return { overlay: undefined, overlayError: "Overlay networks need a local engine; set engine to its unix socket and restart the agent" };
   const logger = platform.log.logger.named("overlay");
   const overlayScope = scope.use(new Scope());
   try {
@@ -26,12 +29,15 @@ export async function overlayHere(scope: Scope, { platform, environment, dataDir
     // The packaged unit links Docker's plugin directory, which only root can enter, to this one.
     const runtimeDir = environment.userId === 0 ? undefined : environment.env["KVORUM_RUNTIME_DIR"];
     const socketFolder = runtimeDir ? join(runtimeDir, "plugins") : undefined;
-    return await Overlay.open(overlayScope, { platform, logger, folder, socketFolder, processId: environment.processId });
+    const overlay = await Overlay.open(overlayScope, { platform, logger, folder, socketFolder, processId: environment.processId });
+    return { overlay, overlayError: undefined };
   } catch (error) {
     // No failure of overlay networks may keep the store or the node's other tasks from starting.
     passBugs(error);
     await overlayScope[Symbol.asyncDispose]();
-    logger.warn("Overlay networks are unavailable on this node; they need root and iproute2", { reason: messageOf(error) });
-    return undefined;
+    const remedy = "install iproute2, and restart the agent as root or with CAP_NET_ADMIN and CAP_SYS_ADMIN";
+    const overlayError = `Overlay networks are unavailable (${messageOf(error)}); ${remedy}`;
+    logger.warn(overlayError);
+    return { overlay: undefined, overlayError };
   }
 }

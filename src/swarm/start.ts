@@ -57,7 +57,7 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
   const beforeStop = async (cause: "signal" | "leave"): Promise<void> => member?.announceStop(cause);
   const scope = new Scope();
   // The engine asks for its networks when it starts, whether there is a cluster by then or not.
-  const overlay = await overlayHere(scope, { platform, environment, dataDir, engine: host });
+  const { overlay, overlayError } = await overlayHere(scope, { platform, environment, dataDir, engine: host });
   const locked = encryption?.locked === true;
   const state = locked ? "locked" : ((await file.read()) ?? "configured");
   const id = locked ? ((await platform.files.read(join(dataDir, "node-id")))?.toString("utf8").trim() ?? "") : "";
@@ -67,7 +67,7 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
   });
   scope.use(inner);
   try {
-    const node = scope.use(new SwarmNode({ inner, file, platform, interfaces, environment, engine: host, overlay, encryption }));
+    const node = scope.use(new SwarmNode({ inner, file, platform, interfaces, environment, engine: host, overlay, overlayError, encryption }));
     member = node;
     const engineApi = engine.api === "" ? undefined : await openEngineApi({ api: engine.api, engine: host ?? "", port: swarmPort(node), platform });
     return {

@@ -39,6 +39,8 @@ export interface SwarmNodeParts {
   /** The container engine of this machine; `undefined`: there is none. */
   readonly engine: string | undefined;
   readonly overlay: Overlay | undefined;
+  /** Why `overlay` is undefined. */
+  readonly overlayError: string | undefined;
   /** Of the data directory; `undefined`: there is none. */
   readonly encryption: DataEncryption | undefined;
 }
@@ -243,9 +245,9 @@ export class SwarmNode implements AsyncDisposable {
     this.#admission.reset();
     const scope = new Scope((name, error) => this.#logger.error("Task failed", { task: name, error: messageOf(error) }));
     scope.spawn("certificate", (signal) => this.#credentials.keepCertificate(agent, signal));
-    const { platform, environment, engine, overlay } = this.#parts;
+    const { platform, environment, engine, overlay, overlayError } = this.#parts;
     const autolock = this.#startAutolock(agent, scope);
-    const tasks = scope.use(new NodeTasks({ agent, platform, logger: this.#logger, environment, engine, overlay, traffic: this.#traffic }));
+    const tasks = scope.use(new NodeTasks({ agent, platform, logger: this.#logger, environment, engine, overlay, overlayError, traffic: this.#traffic }));
     this.#tasks = tasks;
     scope.use(
       new Session({

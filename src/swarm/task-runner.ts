@@ -28,6 +28,8 @@ export interface TaskRunnerOptions {
   /** The container engine of this machine; `undefined`: there is none. */
   readonly engine: string | undefined;
   readonly overlay: Overlay | undefined;
+  /** Why `overlay` is undefined. */
+  readonly overlayError: string | undefined;
   readonly traffic: Traffic;
   /** Resolves when containers are answered, with the servers for names outside the cluster; with `undefined` when they cannot be answered. */
   readonly nameServers: Promise<readonly string[] | undefined>;
@@ -108,6 +110,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     tls: () => undefined,
     // Docker may be installed or started later, so its default socket is probed even if it is absent.
     engine: engine ?? (config.engine.host === "none" ? undefined : DEFAULT_DOCKER_HOST),
+    missingCapabilities: () => overlay?.missingCapabilities() ?? { overlay: { reason: options.overlayError ?? "" } },
     sharedNetworks: overlay && {
       nameServers,
       settingsOf: (network) => overlay.settingsOf(network),

@@ -89,7 +89,7 @@ inNamespace("overlay networks repair themselves", { file: import.meta.url, tools
       const real = realPlatform(scope, { log: { level: "warn", write: (line) => log.push(line) } });
       const platform = { ...real, clock: withShortInterval(real.clock) };
       const environment = { env: {}, workingFolder: "/", userId: 0, processId: process.pid };
-      return overlayHere(scope, { platform, environment, dataDir: "/run/data", engine: "unix:///run/none.sock" });
+      return (await overlayHere(scope, { platform, environment, dataDir: "/run/data", engine: "unix:///run/none.sock" })).overlay;
     }
 
     async function joinCluster(overlay: Overlay | undefined): Promise<void> {

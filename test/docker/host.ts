@@ -45,6 +45,8 @@ const INIT = [
 export class Host implements AsyncDisposable {
   readonly name: string;
   readonly address: string;
+  /** The executable that `startAgent` runs. Tests change it to upgrade the host. */
+  program = PROGRAM;
   readonly #options: HostOptions;
   #init: RunningProgram | undefined;
   #engine: RunningProgram | undefined;
@@ -100,7 +102,7 @@ export class Host implements AsyncDisposable {
   async startAgent(): Promise<void> {
     const { folder, name, address, hasEngine = true, agentFlags = [`-hcl=${QUICK}`] } = this.#options;
     const own = [`-node=${name}`, `-data-dir=${join(folder, "k")}`, `-bind=${address}`, `-client=${address}`, "-dns-port=-1", ...agentFlags];
-    this.#agent = this.#run("agent", [PROGRAM, "agent", ...own, `-engine=${hasEngine ? this.#socket : "none"}`, `-engine-api=unix://${folder}/a`]);
+    this.#agent = this.#run("agent", [this.program, "agent", ...own, `-engine=${hasEngine ? this.#socket : "none"}`, `-engine-api=unix://${folder}/a`]);
     await until(`the agent of ${this.name} answers`, async () => (await this.docker("version", "--format", "{{.Server.Version}}")) !== "");
   }
 

@@ -46,6 +46,24 @@ describe("TrafficDirectory", () => {
     assert.equal((await directory.changes({ nodeId: "n1", seen: "other/7", busy: [], waitMs: 0 })).whole, true);
   });
 
+  it("sends the node addresses on request, and again only when they change", async () => {
+    await using swarm = await published();
+    const request = { nodeId: "n1", busy: [], waitMs: 60_000 };
+    const directory = new TrafficDirectory(swarm.context);
+    assert.equal((await directory.changes({ ...request, seen: "" })).nodes, undefined);
+    const { seen, nodes } = await directory.changes({ ...request, seen: "", nodesDigest: "" });
+    const addresses = (): readonly string[] => [...new Set([...swarm.view.nodes.entries()].map(([, { status }]) => status.address))].sort();
+    assert.deepEqual(nodes?.addresses, addresses());
+
+    const nextLeader = new TrafficDirectory(swarm.context);
+    assert.deepEqual((await nextLeader.changes({ ...request, seen, nodesDigest: nodes?.digest })).nodes, { digest: nodes?.digest });
+
+    const waiting = directory.changes({ ...request, seen, nodesDigest: nodes?.digest });
+    swarm.addNode("n3", { status: { state: "ready", message: "", address: "192.0.2.3" } });
+    await swarm.run(100);
+    assert.equal((await waiting).nodes?.addresses?.length, (nodes?.addresses?.length ?? 0) + 1);
+  });
+
   it("tells an agent that understands it which tasks have changed, and an earlier one all tasks of their services", async () => {
     await using swarm = await published();
     const directory = new TrafficDirectory(swarm.context);

@@ -1,9 +1,12 @@
-import type { ClusterRow, NetworkIpam, NetworkRow } from "../../model/index.ts";
+import { type ClusterRow, type NetworkIpam, type NetworkRow, OVERLAY_OPTIONS } from "../../model/index.ts";
+import type { SwarmView } from "../../state/index.ts";
 import { firstVxlanId } from "./limits.ts";
 import type { Networks } from "./networks.ts";
 import { addressText, contains, overlap, parseSubnet, type Subnet, sizeOf, subnetText } from "./subnet.ts";
 
-const VXLAN_OPTION = "com.docker.network.driver.overlay.vxlanid_list";
+const VXLAN_OPTION = OVERLAY_OPTIONS.vxlanIds;
+/** VXLAN IDs have 24 bits. */
+const MAX_VXLAN_ID = 0xff_ffff;
 
 type Pools = Pick<ClusterRow, "defaultAddressPools" | "subnetSize">;
 
@@ -14,19 +17,23 @@ type Pools = Pick<ClusterRow, "defaultAddressPools" | "subnetSize">;
 export function allocateNetwork<R extends Pick<NetworkRow, "id" | "spec" | "ipam" | "driverOptions">>(
   row: R,
   networks: Pick<Networks, "rows">,
-  cluster: Pools,
+  { cluster, nodes }: { readonly cluster: Pools; readonly nodes: SwarmView["nodes"] },
 ): R | { readonly fault: string } | undefined {
   const { spec, ipam } = row;
   if (spec.Driver !== "overlay" || ipam.Config.length > 0) return undefined;
   const others = networks.rows().filter(({ id }) => id !== row.id);
   const named = others.flatMap((other) => other.ipam.Config.map(({ Subnet = "" }) => ({ subnet: parseSubnet(Subnet), name: other.spec.Name })));
+  // Containers cannot reach a node whose address is inside their network, so such a subnet is
+  // chosen last, with a warning from `network create`.
+  const nodeAddresses = [...nodes.entries()].flatMap(([, { status }]) => parseSubnet(status.address) ?? []);
   const taken = named.flatMap(({ subnet }) => subnet ?? []);
   const last = lastGiven(others);
+  const nextFree = (): Subnet | undefined => freeSubnet([...taken, ...nodeAddresses], cluster, last) ?? freeSubnet(taken, cluster, last);
   const wished = spec.IPAM?.Config ?? [];
   const configs = wished.some(({ Subnet = "" }) => !Subnet.includes(":")) ? wished : [...wished, {}];
   const given: NetworkIpam["Config"][number][] = [];
   for (const config of configs) {
-    const subnet = config.Subnet === undefined || config.Subnet === "" ? freeSubnet(taken, cluster, last) : parseSubnet(config.Subnet);
+    const subnet = config.Subnet === undefined || config.Subnet === "" ? nextFree() : parseSubnet(config.Subnet);
     if (subnet === undefined)
       return { fault: `no /${cluster.subnetSize} is free in the cluster's address pools (${cluster.defaultAddressPools.join(", ")}): give it a subnet` };
     const other = named.find((one) => one.subnet !== undefined && overlap(one.subnet, subnet));
@@ -36,7 +43,8 @@ export function allocateNetwork<R extends Pick<NetworkRow, "id" | "spec" | "ipam
     given.push({ ...config, Subnet: config.Subnet || subnetText(subnet), Gateway: config.Gateway || addressText(subnet, 1n) });
   }
   const wanted = spec.Options[VXLAN_OPTION];
-  if (wanted !== undefined && !/^\d+(,\d+)*$/.test(wanted)) return { fault: `its VXLAN id ${wanted} is not a number` };
+  const fault = wanted === undefined ? undefined : checkVxlanIds(wanted, others);
+  if (fault !== undefined) return { fault };
   const vxlanId = wanted ?? String(freeVxlanId(others));
   return {
     ...row,
@@ -78,6 +86,15 @@ function freeFrom(pool: Subnet, from: bigint, { taken, bits }: { readonly taken:
     if (after > first) first = upTo(after);
   }
   return first + size <= pool.first + sizeOf(pool) ? first : undefined;
+}
+
+/** Returns why the requested VXLAN IDs cannot be used. Networks that shared one would be merged. */
+function checkVxlanIds(list: string, others: readonly NetworkRow[]): string | undefined {
+  if (!/^\d+(,\d+)*$/.test(list)) return `its VXLAN id ${list} is not a number`;
+  const id = Number.parseInt(list, 10);
+  if (id < 1 || id > MAX_VXLAN_ID) return `its VXLAN id ${id} is not between 1 and ${MAX_VXLAN_ID}`;
+  const owner = others.find(({ driverOptions }) => Number.parseInt(driverOptions[VXLAN_OPTION] ?? "", 10) === id);
+  return owner && `its VXLAN id ${id} is used by network ${owner.spec.Name}`;
 }
 
 function freeVxlanId(others: readonly NetworkRow[]): number {

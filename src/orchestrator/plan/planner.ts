@@ -130,11 +130,11 @@ export class Planner {
 
   /** What networks lack. Comes before services are planned, which need it. */
   networks(): readonly SwarmChange[] {
-    const { cluster } = this.#view ?? {};
-    if (!this.#newNetworks || cluster === undefined) return [];
+    const { cluster, nodes } = this.#view ?? {};
+    if (!this.#newNetworks || cluster === undefined || nodes === undefined) return [];
     this.#newNetworks = false;
     return this.#planState.networks.rows().flatMap((row) => {
-      const allocated = allocateNetwork(row, this.#planState.networks, cluster);
+      const allocated = allocateNetwork(row, this.#planState.networks, { cluster, nodes });
       if (allocated === undefined) return [];
       if ("fault" in allocated) {
         this.#planState.networks.refuse(row.id, allocated.fault);

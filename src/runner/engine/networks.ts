@@ -1,14 +1,15 @@
 import { passBugs } from "../../base/assert.ts";
-import { KvorumError, messageOf } from "../../base/errors.ts";
+import { messageOf } from "../../base/errors.ts";
 import { isJsonObject, type JsonObject } from "../../base/json.ts";
 import type { Scope } from "../../base/scope.ts";
 import { type Engine, EngineFault } from "../../docker/index.ts";
 import type { NetworkRow } from "../../model/index.ts";
 import { type Clock, type Logger, pause } from "../../platform/index.ts";
 import { TaskFault } from "../fault.ts";
-import { maxNameServers, OFFER_AGAIN_MS } from "../limits.ts";
+import { maxNameServers, OFFER_AGAIN_MS, OFFER_CHECK_MS } from "../limits.ts";
 import { LABEL_NETWORK } from "../names.ts";
 import type { SharedNetworks, Work } from "../ports.ts";
+import { driverSettings } from "./network-settings.ts";
 
 /** On networks of the engine that stand for one of the cluster: whom containers there ask for names, with blanks between them: what is no task is told when it is made. */
 const LABEL_RESOLVERS = "io.kvorum.network.resolvers";
@@ -31,6 +32,13 @@ export interface Attachments {
   readonly nameServers: readonly string[] | undefined;
 }
 
+/** A network of the cluster as the engine has it. */
+interface LocalNetwork {
+  readonly name: string;
+  /** Whether it uses the overlay driver, so that the agent resolves names at its gateway. */
+  readonly isShared: boolean;
+}
+
 /**
  * The cluster's networks on this node's engine. An overlay network is one of the driver that joins the nodes, or, on a node without it, a bridge of the engine with
  * the cluster's subnet and addresses.
@@ -38,8 +46,13 @@ export interface Attachments {
 export class EngineNetworks {
   readonly #engine: Engine;
   readonly #shared: SharedNetworks | undefined;
-  /** Names on the engine, by id in the cluster. */
-  readonly #made = new Map<string, Promise<string>>();
+  readonly #logger: Logger;
+  /** Names on the engine, by ID in the cluster. */
+  readonly #made = new Map<string, string>();
+  /** Running lookups and creations, by ID in the cluster. Tasks that start together share one. */
+  readonly #pending = new Map<string, Promise<LocalNetwork>>();
+  /** Running removals, by ID in the cluster. A lookup waits for them. */
+  readonly #removals = new Map<string, Promise<unknown>>();
   /** Those of an earlier life are among them. */
   #found: Promise<void> | undefined;
   /** `undefined`: not known yet. */
@@ -52,6 +65,7 @@ export class EngineNetworks {
   constructor(scope: Scope, { engine, sharedNetworks, logger, clock }: NetworksOptions) {
     this.#engine = engine;
     this.#shared = sharedNetworks;
+    this.#logger = logger;
     sharedNetworks?.onAttachable((networks) => {
       this.#attachable = new Set(networks.map(({ id }) => id));
       this.#offered = networks;
@@ -73,12 +87,12 @@ export class EngineNetworks {
         mode = network.spec.Name;
         continue;
       }
-      const name = await this.#ensure(network);
+      const { name, isShared } = await this.#ensure(network);
       mode ??= name;
       const bare = addresses.map((one) => one.slice(0, one.indexOf("/")));
       for (const one of bare) this.#shared?.expect(networkId, one);
       // The engine would answer with the containers of its own node alone.
-      const gateways = this.#resolversOf(network);
+      const gateways = isShared ? this.#resolversOf(network) : [];
       resolvers.push(...gateways);
       const names = gateways.length > 0 ? [] : [...new Set([...aliases, task.serviceName].flatMap((one) => [one, `tasks.${one}`]))];
       const given = { Aliases: names, ...(driverOptions === undefined ? {} : { DriverOpts: driverOptions }) };
@@ -107,11 +121,12 @@ export class EngineNetworks {
       this.#found = undefined;
       throw error;
     });
-    for (const [id, made] of this.#made) {
-      if (ids.has(id) || this.#attachable.has(id)) continue;
-      this.#made.delete(id);
-      const { status } = await this.#engine.call({ method: "DELETE", path: `/networks/${encodeURIComponent(await made)}` });
-      if (status >= 400 && status !== 404 && !this.#made.has(id)) this.#made.set(id, made);
+    for (const [id, name] of [...this.#made]) {
+      if (this.#used.has(id) || this.#attachable.has(id) || this.#pending.has(id) || !this.#made.delete(id)) continue;
+      const removal = this.#engine.call({ method: "DELETE", path: `/networks/${encodeURIComponent(name)}` });
+      this.#removals.set(id, removal);
+      const { status } = await removal.finally(() => this.#removals.delete(id));
+      if (status >= 400 && status !== 404 && !this.#made.has(id)) this.#made.set(id, name);
     }
   }
 
@@ -121,7 +136,14 @@ export class EngineNetworks {
     for (let done: readonly NetworkRow[] | undefined; !signal.aborted; ) {
       const networks = this.#offered;
       if (networks === undefined || networks === done) {
+        // Check again periodically, because `docker network prune` on the engine removes them.
+        let isDue = false;
+        using _timer = clock.after(OFFER_CHECK_MS, () => {
+          isDue = true;
+          this.#wake();
+        });
         await new Promise<void>((resolve) => (this.#wake = resolve));
+        if (isDue && done !== undefined) done = [];
         continue;
       }
       try {
@@ -139,7 +161,7 @@ export class EngineNetworks {
 
   /** Of the containers that run. */
   async #addressesOn(networkId: string): Promise<ReadonlySet<string>> {
-    const name = encodeURIComponent((await this.#made.get(networkId)) ?? networkId);
+    const name = encodeURIComponent(this.#made.get(networkId) ?? networkId);
     const { Containers } = await this.#engine.object({ method: "GET", path: `/networks/${name}` });
     const containers = Object.values(isJsonObject(Containers) ? Containers : {}).filter(isJsonObject);
     return new Set(containers.map(({ IPv4Address }) => String(IPv4Address).split("/")[0] ?? ""));
@@ -149,54 +171,65 @@ export class EngineNetworks {
     for (const network of await this.#list(LABEL_NETWORK)) {
       const { Name, Labels } = network;
       const id = isJsonObject(Labels) ? String(Labels[LABEL_NETWORK]) : "";
-      if (!this.#made.has(id)) this.#made.set(id, Promise.resolve(String(Name)));
+      if (!this.#made.has(id)) this.#made.set(id, String(Name));
     }
   }
 
   async #list(label: string): Promise<readonly JsonObject[]> {
-    return (await this.#engine.list({ method: "GET", path: `/networks?filters=${encodeURIComponent(JSON.stringify({ label: [label] }))}` })).filter(
-      isJsonObject,
-    );
+    const filters = encodeURIComponent(JSON.stringify({ label: [label] }));
+    const listed = (await this.#engine.list({ method: "GET", path: `/networks?filters=${filters}` })).filter(isJsonObject);
+    await this.#shared?.adopt(listed);
+    return listed;
   }
 
-  #ensure(network: NetworkRow): Promise<string> {
-    const known = this.#made.get(network.id);
-    if (known !== undefined) return known;
-    const making = this.#find(network).then((name) => name ?? this.#make(network));
-    this.#made.set(network.id, making);
-    making.catch(() => this.#made.delete(network.id));
-    return making;
+  /** Looks the network up on the engine each time, since it may have been removed there. */
+  #ensure(network: NetworkRow): Promise<LocalNetwork> {
+    const { id } = network;
+    const ensure = async (): Promise<LocalNetwork> => {
+      await Promise.allSettled([this.#removals.get(id)]);
+      const local = (await this.#find(network)) ?? (await this.#make(network));
+      this.#made.set(id, local.name);
+      return local;
+    };
+    const pending = this.#pending.get(id) ?? ensure().finally(() => this.#pending.delete(id));
+    this.#pending.set(id, pending);
+    return pending;
   }
 
-  /** One that an earlier version has made otherwise is made anew as soon as no container uses it. */
-  async #find({ id, spec }: NetworkRow): Promise<string | undefined> {
+  /** Finds the network. A bridge that stands in for another driver is removed once it is unused. */
+  async #find({ id, spec }: NetworkRow): Promise<LocalNetwork | undefined> {
     const [found] = await this.#list(`${LABEL_NETWORK}=${id}`);
     if (found === undefined) return undefined;
-    const isOld = this.#shared !== undefined && spec.Driver === "overlay" && found["Driver"] === "bridge";
-    if (isOld && (await this.#engine.call({ method: "DELETE", path: `/networks/${String(found["Id"])}` })).status < 300) return undefined;
-    return String(found["Name"]);
+    const isBridge = found["Driver"] === "bridge";
+    const needsOtherDriver = spec.Driver === "overlay" ? this.#shared !== undefined : spec.Driver !== "" && spec.Driver !== "bridge";
+    if (isBridge && needsOtherDriver) {
+      if ((await this.#engine.call({ method: "DELETE", path: `/networks/${String(found["Id"])}` })).status < 300) return undefined;
+      this.#logger.warn("A network is still a local bridge on this node; drain the node once to replace it", { network: spec.Name, driver: spec.Driver });
+    }
+    return { name: String(found["Name"]), isShared: spec.Driver === "overlay" && !isBridge };
   }
 
   /** Removes what an earlier swarm of this node has left: it may have the name or the addresses of a network of this one. */
   async #removeLeftOvers(): Promise<boolean> {
     let removed = false;
     for (const { Id, Labels } of await this.#list(LABEL_NETWORK)) {
-      if (isJsonObject(Labels) && this.#made.has(String(Labels[LABEL_NETWORK]))) continue;
+      const id = isJsonObject(Labels) ? String(Labels[LABEL_NETWORK]) : "";
+      if (this.#pending.has(id) || this.#attachable.has(id) || (this.#used ?? this.#made).has(id)) continue;
       const { status } = await this.#engine.call({ method: "DELETE", path: `/networks/${String(Id)}` }); // refused while a container uses it
       removed ||= status < 300;
     }
     return removed;
   }
 
-  async #make(network: NetworkRow): Promise<string> {
+  async #make(network: NetworkRow): Promise<LocalNetwork> {
     const { id, spec } = network;
     const resolvers = this.#nameServers(this.#resolversOf(network));
     const body = {
-      ...(await this.#driverOf(network)),
       Name: spec.Name,
       CheckDuplicate: true,
       Internal: spec.Internal,
       EnableIPv6: spec.EnableIPv6,
+      ...(await driverSettings(network, this.#engine, this.#shared)),
       Labels: { ...spec.Labels, [LABEL_NETWORK]: id, ...(resolvers === undefined ? {} : { [LABEL_RESOLVERS]: resolvers.join(" ") }) },
     };
     const make = (): Promise<unknown> => this.#engine.ask({ method: "POST", path: "/networks/create", body });
@@ -209,24 +242,7 @@ export class EngineNetworks {
       if (error instanceof EngineFault) throw new TaskFault(`could not create network ${spec.Name}: ${error.message}`, { cause: error });
       throw error;
     }
-    return spec.Name;
-  }
-
-  async #driverOf(network: NetworkRow): Promise<JsonObject> {
-    const { spec, ipam } = network;
-    if (this.#shared === undefined || spec.Driver !== "overlay") {
-      const configs = ipam.Config.map(({ Subnet, Gateway }) => ({
-        ...(Subnet === undefined ? {} : { Subnet }),
-        ...(Gateway === undefined ? {} : { Gateway }),
-      }));
-      return { Driver: "bridge", IPAM: { Config: configs } };
-    }
-    try {
-      return { ...(await this.#shared.settingsOf(network)) };
-    } catch (error) {
-      if (!(error instanceof KvorumError)) throw error;
-      throw new TaskFault(`network ${spec.Name} cannot be used on this node: ${error.message}`, { cause: error });
-    }
+    return { name: spec.Name, isShared: spec.Driver === "overlay" && this.#shared !== undefined };
   }
 }
 

@@ -38,7 +38,10 @@ export async function deploy(deployment: Deployment): Promise<void> {
   const networks = await missingNetworks(deployment, new Set(services.flatMap(([, service]) => networkKeysOf(service))));
   const files = { secrets: await filesOf(deployment, "secrets"), configs: await filesOf(deployment, "configs") };
   if (deployment.prunes) await prune(deployment, existing);
-  for (const body of networks) await change(deployment, "Creating network", textIn(body, "Name"), "/networks/create", { body });
+  for (const body of networks) {
+    const warning = textIn(await change(deployment, "Creating network", textIn(body, "Name"), "/networks/create", { body }), "Warning");
+    if (warning !== "") deployment.call.terminal.error(`Warning: ${warning}`);
+  }
   const ids: FileIds = { secrets: await put(deployment, "secret", files.secrets), configs: await put(deployment, "config", files.configs) };
   for (const [key, service] of services) await putService(deployment, serviceOfStack({ ...deployment, key, service }, ids), existing);
 }

@@ -6,6 +6,7 @@ import { checkDnsName } from "../names.ts";
 import { findNetwork, rowsOf } from "../references.ts";
 import { networkCreate } from "../shapes/objects.ts";
 import type { Read } from "../shapes/shape.ts";
+import { checkNetworkOptions, listIgnoredOptions } from "./options.ts";
 import { isAddress, parseSubnet } from "./subnet.ts";
 
 type Given = Read<typeof networkCreate>;
@@ -31,17 +32,28 @@ export const createNetwork: Handler = async (call) => {
   checkDnsName(Name);
   checkIpam(given.IPAM);
   checkIngress(call, given);
+  checkNetworkOptions(given);
   if (view.idOf("networks", Name) !== undefined) throw refusal("Unknown", "name conflicts with an existing object");
   const id = newSwarmId(context.platform.random);
   const network = newNetwork(id, specOf(given));
   await write(call, { table: "networks", seen: 0, put: network });
-  return answer(201, { Id: id, Warning: warningFor(call, network) });
+  const warnings = [...listAllocationWarnings(call, network), ...listIgnoredOptions(given)];
+  return answer(201, { Id: id, Warning: warnings.join(". ") });
 };
 
-/** Docker makes a network that can have no addresses, and has its tasks wait without a word. */
-function warningFor({ view }: Call, network: ReturnType<typeof newNetwork>): string {
-  const allocated = view.cluster && allocateNetwork(network, { rows: () => rowsOf(view.networks) }, view.cluster);
-  return allocated !== undefined && "fault" in allocated ? `Tasks on this network have to wait: ${allocated.fault}` : "";
+/** Warns if the network cannot get its subnets, or if one of them contains a node's address. */
+function listAllocationWarnings({ view }: Call, network: ReturnType<typeof newNetwork>): readonly string[] {
+  const { cluster, nodes } = view;
+  const allocated = cluster && allocateNetwork(network, { rows: () => rowsOf(view.networks) }, { cluster, nodes });
+  if (allocated === undefined) return [];
+  if ("fault" in allocated) return [`Tasks on this network have to wait: ${allocated.fault}`];
+  return allocated.ipam.Config.flatMap(({ Subnet = "" }) => {
+    const contains = parseSubnet(Subnet);
+    const node = rowsOf(view.nodes).find(({ status }) => contains?.(status.address) === true);
+    if (node === undefined) return [];
+    const name = node.description?.Hostname ?? node.id;
+    return [`Subnet ${Subnet} contains the address ${node.status.address} of node ${name}, so published ports of tasks on this network will not work`];
+  });
 }
 
 /** A network that has been given no addresses yet. */

@@ -1,0 +1,23 @@
+import type { Labels } from "./spec.ts";
+
+/** The options of Docker's overlay driver on Linux. */
+export const OVERLAY_OPTIONS = {
+  encrypted: "encrypted",
+  mtu: "com.docker.network.driver.mtu",
+  vxlanIds: "com.docker.network.driver.overlay.vxlanid_list",
+} as const;
+
+/** Bounds of the MTU option. The minimum leaves room for a packet after all encapsulation. */
+export const MTU_RANGE = { min: 576, max: 65_535 } as const;
+
+/**
+ * Parses the MTU option. As in Swarm, it is the MTU between the nodes, from which the encapsulation
+ * overhead is subtracted. Returns `undefined` if the option is absent or 0.
+ */
+export function parseMtuOption(options: Labels): number | "invalid" | undefined {
+  const text = options[OVERLAY_OPTIONS.mtu]?.trim() ?? "0";
+  if (!/^\d+$/.test(text)) return "invalid";
+  const mtu = Number(text);
+  if (mtu === 0) return undefined;
+  return mtu >= MTU_RANGE.min && mtu <= MTU_RANGE.max ? mtu : "invalid";
+}

@@ -17,11 +17,11 @@ it("splits an endless line from a terminal, and keeps its text and timestamp", a
   assert.ok(String(Buffer.concat(lines.map(({ text }) => text))) === chunk.repeat(50));
 });
 
-it("returns no lines for a missing container, and reports any other error", async () => {
+it("returns no lines for a missing container or a write-only log driver, and reports any other error", async () => {
   const readFirst = (status: number): Promise<IteratorResult<readonly LogLine[]>> => {
     const engine = { stream: () => Promise.reject(new EngineFault(status, "the reason")) } as unknown as Engine;
     return containerLogs({ engine, container: "c", hasTerminal: false, wish, signal: new AbortController().signal }).next();
   };
-  assert.equal((await readFirst(404)).done, true);
-  await assert.rejects(readFirst(501), /the reason/);
+  for (const status of [404, 501]) assert.equal((await readFirst(status)).done, true);
+  await assert.rejects(readFirst(500), /the reason/);
 });

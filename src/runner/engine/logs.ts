@@ -24,8 +24,9 @@ export async function* containerLogs({ engine, container, hasTerminal, wish, sig
     ...(wish.untilMs > 0 ? { until: String(wish.untilMs / 1000) } : {}),
   });
   const stream = await engine.stream({ method: "GET", path: `/containers/${encodeURIComponent(container)}/logs?${query}`, signal }).catch((error: unknown) => {
-    // A task that failed before its container was created has no logs to lose.
-    if (error instanceof EngineFault && error.status === 404) return undefined;
+    // There are no logs to lose: the container was never created (404), or its log driver stores
+    // none that can be read back (501). Swarm is silent in the latter case too.
+    if (error instanceof EngineFault && (error.status === 404 || error.status === 501)) return undefined;
     throw error;
   });
   if (stream === undefined) return;

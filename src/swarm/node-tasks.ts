@@ -3,9 +3,8 @@ import { inBackground } from "../base/background.ts";
 import { messageOf } from "../base/errors.ts";
 import { Scope } from "../base/scope.ts";
 import type { Logger } from "../platform/index.ts";
-import type { AssignedWork } from "./assigned-work.ts";
 import { openContainerNames } from "./container-names.ts";
-import { runTasks, type TaskRunner, type TaskRunnerOptions } from "./task-runner.ts";
+import { NO_WORK, runTasks, type TaskRunner, type TaskRunnerOptions } from "./task-runner.ts";
 
 type NodeTasksOptions = Omit<TaskRunnerOptions, "nodeId" | "work" | "nameServers">;
 
@@ -27,7 +26,7 @@ export class NodeTasks implements AsyncDisposable {
   }
 
   /** Runs what the cluster gives to this node from now on. */
-  runAs(nodeId: string, work: AssignedWork): void {
+  runAs(nodeId: string, work: TaskRunnerOptions["work"]): void {
     const before = this.#scope;
     this.#scope = new Scope((name, error) => this.#logger.error("Task failed", { task: name, error: messageOf(error) }));
     this.#runner = this.#start(before, this.#scope, { ...this.#options, nodeId, work, nameServers: this.#answerNames() });
@@ -51,6 +50,12 @@ export class NodeTasks implements AsyncDisposable {
   /** Ends all of them, and takes away what is left. */
   async end(): Promise<void> {
     await (await this.#runner)?.end();
+  }
+
+  /** Stops the tasks of a removed node, including those that an earlier run of the agent left. */
+  async evict(nodeId: string): Promise<void> {
+    if ((await this.#runner) === undefined) this.runAs(nodeId, NO_WORK);
+    await this.end();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -5,6 +5,7 @@ import type { RunningClient, RunningNode } from "../node/index.ts";
 import { type Logger, type Platform, pause } from "../platform/index.ts";
 import { AssignedWork } from "./assigned-work.ts";
 import { ENROL_AGAIN_MS, REFUSED_AGAIN_MS } from "./limits.ts";
+import { assignments } from "./node-calls.ts";
 
 export interface SessionOptions {
   readonly agent: RunningNode | RunningClient;
@@ -17,6 +18,10 @@ export interface SessionOptions {
   /** The cluster knows this node, and gives it work. */
   readonly onAdmitted: (admitted: Admitted, work: AssignedWork) => void;
   readonly onRefused: (why: string) => void;
+  /** The ID that this agent's node had before this session, or an unused ID if it is unknown. */
+  readonly previousNodeId: string;
+  /** Called once when the cluster has confirmed that the node was removed. */
+  readonly onRemoved: (nodeId: string) => void;
   /** What the cluster wants of the node itself has changed, or was heard for the first time. */
   readonly onNode: (node: AssignedNode) => void;
 }
@@ -30,9 +35,14 @@ const ON_THE_WAY = /^(rpc error [a-z ]+: )+/;
 export class Session implements AsyncDisposable {
   readonly #options: SessionOptions;
   readonly #scope: Scope;
+  /** `undefined` after the removal of the node has been reported. */
+  #nodeId: string | undefined;
+  /** Whether the last assignments stated that the cluster does not know the node. */
+  #isUnknown = false;
 
   constructor(options: SessionOptions) {
     this.#options = options;
+    this.#nodeId = options.previousNodeId;
     this.#scope = new Scope((name, error) => options.logger.error("Task failed", { task: name, error: messageOf(error) }));
     this.#scope.spawn("node of the swarm", (signal) => this.#run(signal));
   }
@@ -46,6 +56,8 @@ export class Session implements AsyncDisposable {
     while (!signal.aborted) {
       const admitted = await this.#enrol(signal);
       if (admitted === undefined) return;
+      this.#nodeId = admitted.nodeId;
+      this.#isUnknown = false;
       const work = new AssignedWork({ backend: agent.ownBackend, clock: this.#options.platform.clock, nodeId: admitted.nodeId, signal });
       onAdmitted(admitted, work);
       let index = 0;
@@ -54,6 +66,7 @@ export class Session implements AsyncDisposable {
           const { value, meta } = await work.read(index, signal);
           index = meta.index;
           known = value.node !== undefined;
+          this.#isUnknown = !known;
           if (value.node !== undefined) onNode(value.node);
         } catch (error) {
           if (!(error instanceof KvorumError)) throw error;
@@ -61,6 +74,27 @@ export class Session implements AsyncDisposable {
         }
       }
     }
+  }
+
+  /**
+   * Reports the removal if the leader does not know the node. A refused admission alone could also
+   * be an access problem, which must not stop running tasks.
+   */
+  async #checkRemoval(signal: AbortSignal): Promise<void> {
+    const { agent, logger, onRemoved } = this.#options;
+    const nodeId = this.#nodeId;
+    if (nodeId === undefined) return;
+    try {
+      // An older leader rejects this request once the node's token has been revoked.
+      this.#isUnknown ||= (await assignments(agent.ownBackend, { nodeId, minIndex: 0, signal })).value.node === undefined;
+      if (!this.#isUnknown || signal.aborted) return;
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      logger.debug("Cannot check whether this node was removed", { error: messageOf(error) });
+      return;
+    }
+    this.#nodeId = undefined;
+    onRemoved(nodeId);
   }
 
   /** Asks until it is a node; `undefined` when the session ends before. */
@@ -84,6 +118,7 @@ export class Session implements AsyncDisposable {
         if (error.code === "permission-denied") {
           onRefused(error.message.replace(ON_THE_WAY, ""));
           againMs = REFUSED_AGAIN_MS;
+          await this.#checkRemoval(signal);
         }
       }
       await pause(platform.clock, againMs, signal);

@@ -4,7 +4,17 @@ import { Scope } from "../base/scope.ts";
 import { SerialQueue } from "../base/serial-queue.ts";
 import type { NetInterface } from "../config/index.ts";
 import type { LocalSwarm } from "../engine/index.ts";
-import type { Admitted, AssignedNode, Backend, ClusterEvent, LogSource, NodeRole, TaskLogOptions, TaskLogs } from "../model/index.ts";
+import {
+  type Admitted,
+  type AssignedNode,
+  type Backend,
+  type ClusterEvent,
+  type LogSource,
+  type NodeRole,
+  newSwarmId,
+  type TaskLogOptions,
+  type TaskLogs,
+} from "../model/index.ts";
 import { type RunningClient, type RunningNode, recover } from "../node/index.ts";
 import { followCluster } from "../orchestrator/index.ts";
 import type { Overlay } from "../overlay/index.ts";
@@ -269,6 +279,12 @@ export class SwarmNode implements AsyncDisposable {
         onRefused: (why) => {
           if (this.#admission.refused !== why) this.#logger.warn("The swarm refuses this node", { error: why });
           this.#admission.refuse(why);
+        },
+        previousNodeId: this.membership?.nodeId || newSwarmId(platform.random),
+        onRemoved: (nodeId) => {
+          this.#logger.warn("This node was removed from the swarm; stopping its tasks");
+          this.#traffic.forget();
+          inBackground(tasks.evict(nodeId), (error) => this.#logger.error("Cannot stop the tasks of this node", { error: messageOf(error) }));
         },
         onNode: (assigned) => this.#heed(assigned),
       }),

@@ -21,7 +21,7 @@ export interface TaskRunnerOptions {
   readonly agent: RunningNode | RunningClient;
   /** Of the swarm. */
   readonly nodeId: string;
-  readonly work: AssignedWork;
+  readonly work: Pick<AssignedWork, "read">;
   readonly platform: RealPlatform;
   readonly logger: Logger;
   readonly environment: AgentEnvironment;
@@ -55,6 +55,9 @@ export interface TaskRunner {
   /** Ends all tasks of this node, takes away what is left of them, and begins no other. */
   end(): Promise<void>;
 }
+
+/** The assignments of a node that is not in the cluster: they never arrive. */
+export const NO_WORK: TaskRunnerOptions["work"] = { read: (_index, signal) => never(signal) };
 
 const WRITE = { datacenter: "", token: "" } as const;
 

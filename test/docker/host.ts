@@ -110,6 +110,14 @@ export class Host implements AsyncDisposable {
     return terminate(this.#engine);
   }
 
+  signalEngine(signal: "SIGSTOP" | "SIGCONT"): void {
+    const pid = childOf(this.#engine?.pid ?? 0);
+    if (pid === 0) throw new Error(`The engine of ${this.name} is not running`);
+    process.kill(pid, signal);
+    // nsenter stops itself when its child stops, and has to be resumed too.
+    if (signal === "SIGCONT") this.#engine?.signal(signal);
+  }
+
   stopAgent(): Promise<void> {
     return terminate(this.#agent);
   }

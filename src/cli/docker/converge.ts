@@ -28,6 +28,9 @@ export async function awaitService(api: EngineApi, id: string, terminal: Termina
   for (;;) {
     const service = await api.object(`/services/${id}`);
     const tasks = await api.list("/tasks", { filters: { service: [id], "_up-to-date": ["true"] } });
+    // The progress of each slot, below, covers only tasks that are to run now.
+    const blocked = tasks.find((task) => isBlocked(task) && ["ready", "complete"].includes(textIn(task, "DesiredState")));
+    if (blocked !== undefined) tell("pending", textIn(blocked, "Status.Err"));
     if (at(service, "JobStatus") !== undefined) {
       if (objectIn(service, "Spec.Labels")[SCHEDULE_LABEL] !== undefined || jobIsDone(service, tasks, tell)) return 0;
       await pause(ASK_MS);
@@ -88,6 +91,10 @@ function newestBySlot(tasks: readonly JsonObject[]): readonly JsonObject[] {
     if (other === undefined || textIn(other, "CreatedAt") < textIn(task, "CreatedAt")) slots.set(slot, task);
   }
   return [...slots].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, task]) => task);
+}
+
+function isBlocked(task: JsonObject): boolean {
+  return textIn(task, "Status.State") === "pending" && textIn(task, "Status.Err") !== "";
 }
 
 function stateOf(task: JsonObject): string {

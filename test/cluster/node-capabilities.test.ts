@@ -86,9 +86,8 @@ describe("agents without a usable engine", { timeout: 300_000 }, () => {
       await manager.start();
       await until("the replacement is registered alone", async () => {
         const ids = await localServices();
-        if (!(!ids.includes(taskId ?? "") && ids.length === users.length + 1)) throw new Error(ids.join() + taskId + (await manager.run(["service","ps","--no-trunc",`db-${isLegacy}`])) + manager.program.log().slice(-2500));
-        return true;
-      }, 20000);
+        return !ids.includes(taskId ?? "") && ids.length === users.length + 1;
+      });
 
       for (const { ID } of users) {
         assert.ok((await localServices()).includes(ID));

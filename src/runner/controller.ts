@@ -15,6 +15,8 @@ export interface ControllerOptions {
   readonly registrations: Registrations;
   /** Whether an earlier run of the agent may have got further than the task's status shows. */
   readonly isInherited: boolean;
+  /** Resolves when no task that the servers have dropped occupies this task's slot any more. */
+  waitForSlot?(signal: AbortSignal): Promise<void>;
   /** Gets every new status. */
   onStatus(status: TaskStatus): void;
 }
@@ -29,6 +31,7 @@ export class TaskController {
   /** Ends the step that is under way. Steps share one until it is used. */
   #step: AbortController | undefined;
   #isLetGo = false;
+  #isStopped = false;
   #changed: () => void = () => undefined;
   #registered = false;
   /** Registrations survive a restart of the agent, so a task can have one before `#register`. */
@@ -51,6 +54,11 @@ export class TaskController {
 
   get status(): TaskStatus {
     return this.#status;
+  }
+
+  /** Whether the task may be running on this node. */
+  get isLive(): boolean {
+    return this.#mayHaveStarted && !this.#isStopped && !isFinal(this.#status.state);
   }
 
   /** Takes what the servers say of the task now. */
@@ -106,6 +114,7 @@ export class TaskController {
   async remove(): Promise<void> {
     await (isFinal(this.#status.state) ? this.#deregister() : this.#retire());
     if (!isFinal(this.#status.state)) await this.#with.driver.stop(this.#work);
+    this.#isStopped = true;
     await this.#with.driver.remove(this.#work.task.id);
   }
 
@@ -137,6 +146,7 @@ export class TaskController {
         this.#move("ready", { message: "prepared" });
         return;
       case "start": {
+        await this.#with.waitForSlot?.(signal);
         this.#mayHaveStarted = true;
         const facts = await driver.start(work, signal);
         if (facts === undefined) return this.#finish(await driver.ended(work, signal));
@@ -176,6 +186,7 @@ export class TaskController {
     this.#with.registrations.register(instanceOf(this.#work, facts));
     this.#registered = true;
     this.#mayBeInCatalog = true;
+    this.#mayHaveStarted = true;
   }
 
   async #deregister(): Promise<void> {

@@ -1,3 +1,4 @@
+import { unlessAborted } from "../base/abort.ts";
 import { passBugs } from "../base/assert.ts";
 import { messageOf } from "../base/errors.ts";
 import type { Scope } from "../base/scope.ts";
@@ -8,7 +9,7 @@ import { isPassing } from "./fault.ts";
 import { RECONCILE_INTERVAL_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
 import type { Driver, Registrations, RunnerPort, Work } from "./ports.ts";
 import type { Reporter } from "./reporter.ts";
-import { isFinal, isPast } from "./steps.ts";
+import { isFinal, isPast, isUnwanted } from "./steps.ts";
 
 export interface TasksOptions {
   readonly clock: Clock;
@@ -32,7 +33,7 @@ export class Tasks {
   readonly #scope: Scope;
   readonly #running = new Map<string, Running>();
   /** Tasks whose records are gone and whose remains are being taken away. */
-  readonly #removing = new Set<string>();
+  readonly #removing = new Map<string, TaskController>();
   #usedNetworks: ReadonlySet<string> = new Set();
   /** The reconciliation in progress, by driver: a hung driver must not hold up the others. */
   readonly #reconciling = new Map<Driver, Promise<void>>();
@@ -156,7 +157,8 @@ export class Tasks {
     const { clock, logger, registrations } = this.#with;
     const driver = this.#with.driverOf(work.task);
     const onStatus = (status: TaskStatus): void => this.#with.reporter.status(id, status);
-    const controller = new TaskController(work, { clock, logger, registrations, driver, onStatus, isInherited: !this.#told });
+    const waitForSlot = (signal: AbortSignal): Promise<void> => this.#waitForSlot(work.task, driver, signal);
+    const controller = new TaskController(work, { clock, logger, registrations, driver, onStatus, waitForSlot, isInherited: !this.#told });
     const ended = controller.run().catch((error: unknown) => {
       passBugs(error);
       logger.error("Stopped watching a task", { task: id, error: messageOf(error) });
@@ -164,11 +166,28 @@ export class Tasks {
     this.#running.set(id, { controller, ended });
   }
 
+  /**
+   * Waits for predecessors that the planner cannot see: tasks that a restore has erased, leftovers
+   * of an earlier run of the agent, and tasks of a removed service with the same name.
+   */
+  async #waitForSlot(task: TaskRow, driver: Driver, signal: AbortSignal): Promise<void> {
+    // Let the caller finish applying the assignments that contain this task.
+    await Promise.resolve();
+    await unlessAborted(this.#reconciling.get(driver) ?? Promise.resolve(), signal);
+    const occupiesSlot = ({ isLive, work }: TaskController): boolean => isLive && work.task.slot === task.slot && work.task.serviceName === task.serviceName;
+    const isOfRemovedService = ({ controller }: Running): boolean =>
+      controller.work.task.serviceId !== task.serviceId && isUnwanted(controller.work.task.desiredState) && occupiesSlot(controller);
+    while ([...this.#removing.values()].some(occupiesSlot) || [...this.#running.values()].some(isOfRemovedService)) {
+      await pause(this.#with.clock, RETRY_MIN_MS, signal);
+      signal.throwIfAborted();
+    }
+  }
+
   async #remove(id: string): Promise<void> {
     const running = this.#running.get(id);
     if (running === undefined) return;
     this.#running.delete(id);
-    this.#removing.add(id);
+    this.#removing.set(id, running.controller);
     running.controller.letGo();
     await running.ended;
     await this.#until(`remove task ${id}`, () => running.controller.remove());

@@ -35,6 +35,9 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "nodes/description.EngineOutage": [2, "keep"],
 
   // Services
+  "services/job.completions": [2, "keep"],
+  "services/updateStatus.awaitsPromotion": [2, "keep"],
+  "services/versions.unhealthy": [2, "keep"],
   "services/volumeBindings": [2, "keep"],
 
   // Tasks

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ServiceMode } from "../../src/model/index.ts";
-import { isWanted, rollBackService, UPDATE_DEADLINE_LABEL } from "../../src/orchestrator/plan/index.ts";
+import { isWanted, UPDATE_DEADLINE_LABEL } from "../../src/orchestrator/plan/index.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const ONE: ServiceMode = { Replicated: { Replicas: 1 } };
@@ -28,7 +28,7 @@ const REPLACEMENTS: readonly (readonly [name: string, mode: ServiceMode, replace
     async (swarm) => {
       swarm.setImage("app", "app:2");
       await swarm.run(500);
-      swarm.putService(rollBackService(swarm.service("app"), swarm.clock.wall()) ?? assert.fail());
+      swarm.rollBack("app");
     },
   ],
   [

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ServiceSpec, TaskRow } from "../../src/model/index.ts";
-import { CANARY_LABEL, promoteService, rollBackService, UPDATE_DEADLINE_LABEL } from "../../src/orchestrator/plan/index.ts";
+import { CANARY_LABEL, promoteService, UPDATE_DEADLINE_LABEL } from "../../src/orchestrator/plan/index.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const SECOND = 1e9;
@@ -146,8 +146,7 @@ describe("an update", () => {
     swarm.setService("web", { Mode: { Replicated: { Replicas: 3 } } });
     await swarm.run(1_000);
     assert.equal(swarm.service("web").versions.length, 2);
-    const back = (version?: number): void =>
-      swarm.putService(rollBackService(swarm.service("web"), swarm.clock.wall(), version) ?? assert.fail("no such version"));
+    const back = (version?: number): void => swarm.rollBack("web", version);
     back();
     await swarm.run(5_000);
     assert.equal(swarm.service("web").updateStatus?.state, "rollback_completed");

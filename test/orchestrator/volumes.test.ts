@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Explanation, Mount, ServiceSpec, TaskSpec } from "../../src/model/index.ts";
-import { isWanted, rollBackService, VOLUMES_LABEL, withoutTimes } from "../../src/orchestrator/plan/index.ts";
+import { isWanted, VOLUMES_LABEL, withoutTimes } from "../../src/orchestrator/plan/index.ts";
 import { ApiSwarm } from "./api/support.ts";
 import type { FakeSwarmOptions } from "./support/fake-swarm.ts";
 
@@ -49,7 +49,7 @@ const DISTURBANCES: Readonly<Record<string, (swarm: ApiSwarm) => Promise<void> |
   "a rollback": async (swarm) => {
     swarm.setService("db", { TaskTemplate: template("db:2") });
     await swarm.run(1_000);
-    swarm.putService(rollBackService(swarm.service("db"), swarm.clock.wall()) ?? assert.fail());
+    swarm.rollBack("db");
   },
   "a partition": async (swarm) => {
     setReachable(swarm, "n1", false);

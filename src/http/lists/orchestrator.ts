@@ -1,4 +1,4 @@
-import type { ServiceRow, TaskRow } from "../../model/index.ts";
+import { isOnLostNode, type NodeRow, type ServiceRow, type TaskRow } from "../../model/index.ts";
 import { ask, readOptions } from "../reads.ts";
 import type { List, ListRow, RowStatus } from "./row.ts";
 
@@ -10,8 +10,12 @@ export const deployments: List = async (call, context) => {
   const tasks = await ask(call, context, "Swarm.Tasks", { options });
   const services = await ask(call, context, "Swarm.Services", { options: { ...options, minIndex: 0 } });
   const running = new Map<string, number>();
-  for (const { serviceId, status, desiredState } of tasks.value)
-    if (status.state === "running" && desiredState === "running") running.set(serviceId, (running.get(serviceId) ?? 0) + 1);
+  const nodes = await ask(call, context, "Swarm.Nodes", { options: { ...options, minIndex: 0 } });
+  const nodesById = new Map(nodes.value.map((node) => [node.id, node]));
+  for (const task of tasks.value) {
+    const isUp = task.status.state === "running" && task.desiredState === "running" && !isOnLostNode(task, nodesById.get(task.nodeId));
+    if (isUp) running.set(task.serviceId, (running.get(task.serviceId) ?? 0) + 1);
+  }
   return { rows: services.value.map((service) => deploymentRow(service, running.get(service.id) ?? 0)), meta: tasks.meta };
 };
 
@@ -44,16 +48,18 @@ export const tasks: List = async (call, context) => {
   const options = readOptions(call, context);
   const { value, meta } = await ask(call, context, "Swarm.Tasks", { options });
   const nodes = await ask(call, context, "Swarm.Nodes", { options: { ...options, minIndex: 0 } });
-  const names = new Map(nodes.value.map(({ id, agentName, description }) => [id, agentName || (description?.Hostname ?? "")]));
+  const nodesById = new Map(nodes.value.map((node) => [node.id, node]));
   const under = call.query.get("under");
-  return { rows: value.filter(({ serviceName }) => under === "" || serviceName === under).map((task) => taskRow(task, names)), meta };
+  return { rows: value.filter(({ serviceName }) => under === "" || serviceName === under).map((task) => taskRow(task, nodesById.get(task.nodeId))), meta };
 };
 
-function taskRow({ id, serviceName, slot, nodeId, status, desiredState, reason }: TaskRow, nodes: ReadonlyMap<string, string>): ListRow {
-  const node = nodes.get(nodeId) ?? "";
+function taskRow(task: TaskRow, nodeRow: NodeRow | undefined): ListRow {
+  const { id, serviceName, slot, status, desiredState, reason } = task;
+  const node = nodeRow?.agentName || (nodeRow?.description?.Hostname ?? "");
+  const isLost = statusOf(status.state, desiredState) === "passing" && isOnLostNode(task, nodeRow);
   const name = slot === 0 ? `${serviceName}.${node || id}` : `${serviceName}.${slot}`;
-  const why = status.error || (reason?.kind === "pending" ? reason.message : "");
-  const shown = statusOf(status.state, desiredState);
+  const why = status.error || (isLost ? "the node is unreachable" : "") || (reason?.kind === "pending" ? reason.message : "");
+  const shown = isLost ? "critical" : statusOf(status.state, desiredState);
   return {
     order: `${serviceName}.${String(slot).padStart(6, "0")}`, // the tenth behind the ninth
     status: shown,

@@ -30,6 +30,11 @@ export function isOnLostEngine(task: Pick<TaskRow, "spec">, node: NodeRow | unde
   return node?.description?.EngineOutage === "lost" && driverCapability(task) === "containers";
 }
 
+/** Reports whether a task's node or engine is lost, so that its last status may be outdated. */
+export function isOnLostNode(task: Pick<TaskRow, "spec" | "nodeId">, node: NodeRow | undefined): boolean {
+  return task.nodeId !== "" && (node === undefined || node.status.state === "down" || isOnLostEngine(task, node));
+}
+
 /** Reports whether a network was created with `--opt encrypted`. */
 export function isEncryptedNetwork({ spec }: NetworkRow): boolean {
   const { encrypted } = spec.Options;

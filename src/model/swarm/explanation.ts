@@ -11,6 +11,8 @@ export interface Explanation {
   readonly tasks: readonly ExplainedTask[];
   /** How many tasks more there are. */
   readonly omitted: number;
+  /** For a service: set while its update is paused after its canaries. */
+  readonly awaitsPromotion?: boolean;
 }
 
 export interface ExplainedTask {

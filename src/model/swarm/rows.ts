@@ -122,13 +122,22 @@ export interface ServiceRow extends Row {
   /** Of jobs: the run that is asked for, and when it was. */
   readonly job: JobRun | undefined;
   /** Earlier specifications, newest first, each with the number it is returned to by. Scaling makes no version. */
-  readonly versions: readonly { readonly number: number; readonly spec: ServiceSpec; readonly at: number }[];
+  readonly versions: readonly ServiceVersion[];
   /** When a user asked for its tasks to be spread anew; missing: nobody has, or it is done. */
   readonly rebalanceAt?: number | undefined;
   /** `specIndex` of the version that may go on after its canaries. */
   readonly promotedIndex?: number;
   /** By slot number. Entries outlive their slots, so that scaling up returns to the data. */
   readonly volumeBindings?: Readonly<Record<string, VolumeBinding>>;
+}
+
+export interface ServiceVersion {
+  readonly number: number;
+  readonly spec: ServiceSpec;
+  /** When it was replaced. */
+  readonly at: number;
+  /** Set if it was replaced before it had been rolled out and had proved to work. */
+  readonly unhealthy?: boolean;
 }
 
 /** The node that holds the local volumes of a slot. */
@@ -149,6 +158,8 @@ export interface JobRun {
   readonly startedAt: number;
   /** Of a scheduled job: when the last run was due that was left out, as the one before it went on. */
   readonly skippedAt?: number;
+  /** The number of completions of this run, if the spec was edited without starting a new run. */
+  readonly completions?: number;
 }
 
 /** What the allocator gave. */
@@ -164,6 +175,8 @@ export interface UpdateStatus {
   readonly startedAt: number;
   readonly completedAt: number | undefined;
   readonly message: string;
+  /** Set while the update is paused after its canaries, as opposed to after a failure. */
+  readonly awaitsPromotion?: boolean;
 }
 
 /** In the order in which a task passes through them; the observed state never goes back. */

@@ -5,6 +5,7 @@ import type { SwarmView } from "../../state/index.ts";
 import { badRequest } from "./fault.ts";
 import { grantsHostPrivileges } from "./host-privileges.ts";
 import { MAX_WARNINGS } from "./limits.ts";
+import { checkMetadataSize } from "./metadata-size.ts";
 import type { TaskCounts } from "./services/task-counts.ts";
 import { readBody, type Shape } from "./shapes/shape.ts";
 
@@ -38,6 +39,7 @@ export class StaleView extends Error {
 
 /** Writes all changes atomically. Throws `StaleView` or `permission-denied`. */
 export async function write({ context, view, checkHost }: Call, ...changes: readonly SwarmChange[]): Promise<void> {
+  for (const change of changes) checkMetadataSize(view, change);
   if (changes.some((change) => grantsHostPrivileges(view, change))) checkHost?.();
   const { conflicts } = await context.write(changes, { whole: true });
   if (conflicts.length > 0) throw new StaleView(conflicts.map(({ why }) => why).join());

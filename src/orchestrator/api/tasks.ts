@@ -1,6 +1,6 @@
-import { deepEqual } from "../../base/deep-equal.ts";
 import { TASK_STATES, type TaskRow } from "../../model/index.ts";
 import type { SwarmView } from "../../state/index.ts";
+import { haveSameWorkload } from "../plan/index.ts";
 import { answer, type Handler } from "./call.ts";
 import { failure } from "./fault.ts";
 import { beginsWithOneOf, type Filters, filtersOf, hasLabels, isOneOf } from "./filters.ts";
@@ -66,8 +66,5 @@ function fits(view: SwarmView, filters: Filters, task: TaskRow): boolean {
 function isUpToDate(view: SwarmView, task: TaskRow): boolean {
   const service = view.services.get(task.serviceId);
   if (service === undefined || service.specIndex === task.specIndex) return service !== undefined;
-  // Tasks stay where they are when only the placement has changed.
-  const { Placement: _before, ...before } = task.spec;
-  const { Placement: _now, ...now } = service.spec.TaskTemplate;
-  return deepEqual(before, now);
+  return task.jobIteration === undefined ? haveSameWorkload(task.spec, service.spec.TaskTemplate) : task.jobIteration === service.job?.iteration;
 }

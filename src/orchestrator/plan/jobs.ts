@@ -3,7 +3,8 @@ import { constraintTest } from "./constraint-match.ts";
 import type { Draft } from "./draft.ts";
 import { maxNewTasks } from "./limits.ts";
 import { addTask } from "./new-task.ts";
-import { isSpent } from "./restart.ts";
+import { isUnplaced } from "./place.ts";
+import { causeOf, isSpent } from "./restart.ts";
 import { scheduleOf } from "./schedule.ts";
 import type { Slot, SlotKey } from "./service-tasks.ts";
 import { hasEnded, isWanted } from "./states.ts";
@@ -15,18 +16,25 @@ export function planJob(draft: Draft): void {
   const { scheduled, overlap } = scheduleOf(service);
   for (const [, slot] of draft.slots()) {
     for (const task of slot) {
-      if (task.jobIteration === job.iteration || !isWanted(task) || hasEnded(task) || overlap === "allow") continue;
-      draft.stop(task, { by: "user", message: `run ${job.iteration} of the job has begun`, remove: true });
+      if (!isWanted(task) || hasEnded(task)) continue;
+      const standing = draft.standing(task);
+      if (task.jobIteration !== job.iteration && overlap !== "allow") {
+        draft.stop(task, { by: "user", message: `run ${job.iteration} of the job has begun`, remove: true });
+      } else if (task.jobIteration === job.iteration && isUnplaced(task) && !draft.isCurrent(task)) {
+        draft.stop(task, { by: "update", message: "the job was edited before this task had a node", remove: true });
+      } else if (task.slot === 0 && standing.kind === "lost" && standing.gone) draft.stop(task, causeOf(standing));
     }
   }
   // A scheduled job begins when it is due, not when it is made.
-  if (scheduled && job.iteration === 0) return;
+  if ((scheduled && job.iteration === 0) || job.completions === 0) return;
   if (service.spec.Mode.GlobalJob === undefined) planCompletions(draft, job.iteration);
-  else planEverywhere(draft, job.iteration);
+  else if (!scheduled || !hasFinished(draft, job.iteration)) planEverywhere(draft, job.iteration);
 }
 
 function planCompletions(draft: Draft, iteration: number): void {
-  const { TotalCompletions = 1, MaxConcurrent = TotalCompletions } = draft.service.spec.Mode.ReplicatedJob ?? {};
+  const { spec, job } = draft.service;
+  const TotalCompletions = job?.completions ?? spec.Mode.ReplicatedJob?.TotalCompletions ?? 1;
+  const MaxConcurrent = spec.Mode.ReplicatedJob?.MaxConcurrent ?? TotalCompletions;
   const begun = new Set<SlotKey>();
   let active = 0;
   for (const [key, slot] of draft.slots()) {
@@ -50,6 +58,12 @@ function planEverywhere(draft: Draft, iteration: number): void {
     if (runOf(draft.slot(node.id), iteration) !== "none") continue;
     addTask(draft, { slot: 0, nodeId: node.id, desiredState: "running", by: "scale", message: "the job runs once on every node" });
   }
+}
+
+/** Reports whether a run is over. Nodes that qualify later wait for the next scheduled run. */
+function hasFinished(draft: Draft, iteration: number): boolean {
+  const states = draft.slots().map(([, slot]) => runOf(slot, iteration));
+  return states.includes("done") && !states.includes("active");
 }
 
 /** How far a slot is with a run. `done`: it has completed, or failed for good. */

@@ -1,14 +1,9 @@
-import { isOnLostEngine, type NodeRow, type TaskRow } from "../../model/index.ts";
+import type { NodeRow, TaskRow } from "../../model/index.ts";
 import { UNSTARTED_STOP_WAIT_MS } from "./limits.ts";
 import { isPlaced } from "./node-loads.ts";
 import { hasEnded, isWanted, rank } from "./states.ts";
 
 const STARTING = rank("starting");
-
-/** Reports whether a task's node or engine is lost, so that its last status may be outdated. */
-export function isOnLostNode(task: TaskRow, node: NodeRow | undefined): boolean {
-  return task.nodeId !== "" && (node === undefined || node.status.state === "down" || isOnLostEngine(task, node));
-}
 
 /** Reports whether the node has, at any time, reported an attempt to start the task. */
 export function hasStarted({ status }: TaskRow): boolean {

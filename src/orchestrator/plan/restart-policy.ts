@@ -35,9 +35,8 @@ function failuresInRow({ status, restarts }: TaskRow): number {
   return worked ? 0 : (restarts?.inRow ?? 0) + 1;
 }
 
-/** What the next task knows of those before it. A changed specification begins anew. */
-export function nextRestarts(task: TaskRow, service: ServiceRow, now: number): TaskRestarts | undefined {
-  if (task.specIndex !== service.specIndex) return undefined;
+/** What the next task knows of those before it. */
+export function nextRestarts(task: TaskRow, service: ServiceRow, now: number): TaskRestarts {
   const { count, times, earlyAt } = task.restarts ?? { count: 0, times: [] };
   const early = endedEarly(task, service) ? task.status.at : earlyAt;
   const kept = (task.spec.RestartPolicy?.Window ?? 0) === 0 ? [] : [now, ...times].slice(0, maxRestartTimes);

@@ -49,7 +49,7 @@ function followEnded(draft: Draft, task: TaskRow): void {
     nodeId: task.slot === 0 ? task.nodeId : "",
     desiredState: "ready",
     notBefore: delayMs > 0 ? now + delayMs : undefined,
-    restarts: nextRestarts(task, draft.service, now),
+    restarts: draft.isCurrent(task) ? nextRestarts(task, draft.service, now) : undefined,
     by: "restart",
     message: `follows task ${task.id}, ${ended}`,
   });
@@ -75,7 +75,7 @@ function followMoved(draft: Draft, task: TaskRow, standing: Fitness): void {
   addTask(draft, {
     slot: task.slot,
     desiredState: standing.kind === "lost" || startFirst ? "running" : "ready",
-    restarts: task.specIndex === draft.service.specIndex ? task.restarts : undefined,
+    restarts: draft.isCurrent(task) ? task.restarts : undefined,
     by,
     message: `follows task ${task.id}: ${message}`,
   });

@@ -1,38 +1,67 @@
 import { deepEqual } from "../../base/deep-equal.ts";
-import type { ServiceRow, ServiceSpec, UpdateStatus } from "../../model/index.ts";
-import { maxVersions } from "./limits.ts";
+import type { JobRun, ServiceRow, ServiceSpec, ServiceVersion, TaskRow, UpdateStatus } from "../../model/index.ts";
+import { CANARY_LABEL, UPDATE_DEADLINE_LABEL } from "./labels.ts";
+import { defaultMonitorMs, maxVersions } from "./limits.ts";
+import { scheduleOf } from "./schedule.ts";
+import { classifyChange, haveSameWorkload, type SpecChange } from "./spec-changes.ts";
+import { hasEnded, isRunning, isWanted, nanosToMs } from "./states.ts";
 
-/**
- * A service after a user asked for another specification. What stood before can be returned to by its number; changing the number of replicas makes no new version and
- * does not disturb an update that is going on. A job runs again, whatever has changed.
- */
-export function reviseService(service: ServiceRow, spec: ServiceSpec, at: number): ServiceRow {
-  const revised = { ...service, ...before(service), job: nextRun(service, at) };
-  if (differInMore(service.spec, spec)) return { ...withSpec(revised, spec, at), updateStatus: undefined };
-  const ended = service.updateStatus?.completedAt !== undefined;
-  return { ...revised, spec, updateStatus: ended ? undefined : service.updateStatus };
+export interface RevisionContext {
+  /** Milliseconds since 1970. */
+  readonly at: number;
+  /** Returns the service's tasks, which show whether its current version is healthy. */
+  listTasks(): readonly TaskRow[];
 }
 
 /**
- * A service that returns to the specification before the last change, replicas included, or to a numbered version with as many replicas as now. It can be returned from
- * in the same way. `undefined`: there is no such version.
+ * Returns the service with a new spec. Every change except scaling records the old spec as a
+ * version. Only a change of the workload starts a new update or job run.
  */
-export function rollBackService(service: ServiceRow, at: number, version?: number): ServiceRow | undefined {
+export function reviseService(service: ServiceRow, spec: ServiceSpec, context: RevisionContext): ServiceRow {
+  const change = classifyChange(service.spec, spec);
+  const isScaledOnly = deepEqual({ ...service.spec, Mode: spec.Mode }, spec);
+  const specIndex = change === "none" ? service.specIndex : nextSpecIndex(service);
+  const isStillPromoted = change === "scheduling" && service.promotedIndex === service.specIndex;
+  return {
+    ...service,
+    ...asPrevious(service),
+    spec,
+    specIndex,
+    ...(isStillPromoted ? { promotedIndex: specIndex } : {}),
+    versions: isScaledOnly ? service.versions : addVersion(service, context.at, isHealthy(service, context)),
+    updateStatus: statusAfterEdit(service, spec, change),
+    job: jobAfterEdit(service, spec, context.at, spec.TaskTemplate.ForceUpdate > service.spec.TaskTemplate.ForceUpdate),
+  };
+}
+
+/**
+ * Returns the service rolled back to a numbered version, with the current replica count, or else to
+ * the spec before the last change, with its replica count. If that spec never became healthy, the
+ * last healthy version is used instead. Returns `undefined` if there is no such version.
+ */
+export function rollBackService(service: ServiceRow, context: RevisionContext, number?: number): ServiceRow | undefined {
   const { previousSpec, previousSpecIndex = 0 } = service;
-  const updateStatus = statusAt("rollback_started", "manually requested rollback", at);
-  const revised = { ...service, ...before(service), job: nextRun(service, at), updateStatus };
-  if (version !== undefined) return withVersion(revised, at, version);
-  return previousSpec === undefined ? undefined : { ...revised, spec: previousSpec, specIndex: previousSpecIndex };
+  const version = number === undefined ? replaceUnhealthyPrevious(service, context) : service.versions.find((one) => one.number === number);
+  let target: ServiceRow;
+  if (version !== undefined) target = withVersion(service, version, context.at, isHealthy(service, context));
+  else if (number === undefined && previousSpec !== undefined) target = { ...service, spec: previousSpec, specIndex: previousSpecIndex };
+  else return undefined;
+  const updateStatus = statusAt("rollback_started", "manually requested rollback", context.at);
+  return { ...target, ...asPrevious(service), updateStatus, job: jobAfterEdit(service, target.spec, context.at, false) };
 }
 
-/** A service whose update failed and turns back by itself: there is nothing to return to from there but the numbered versions. */
+/**
+ * Returns the service rolled back after a failed update: to the last healthy version, or to the
+ * oldest one if none is known to have been healthy. The replica count is kept.
+ */
 export function revertService(service: ServiceRow, at: number, message: string): ServiceRow | undefined {
-  // what was scaled meanwhile stays so
-  const back = withVersion(service, at, service.versions[0]?.number);
-  return back && { ...back, previousSpec: undefined, previousSpecIndex: undefined, updateStatus: statusAt("rollback_started", message, at) };
+  const version = lastHealthyVersion(service) ?? service.versions.at(-1);
+  if (version === undefined) return undefined;
+  const updateStatus = statusAt("rollback_started", message, at);
+  return { ...withVersion(service, version, at, false), previousSpec: undefined, previousSpecIndex: undefined, updateStatus };
 }
 
-/** Lets an update go on that has stopped after its canaries. */
+/** Resumes an update that has paused after its canaries. */
 export function promoteService(service: ServiceRow, at: number): ServiceRow {
   return { ...service, promotedIndex: service.specIndex, updateStatus: statusAt("updating", "update in progress", at) };
 }
@@ -41,30 +70,93 @@ export function statusAt(state: UpdateStatus["state"], message: string, at: numb
   return { state, startedAt: at, completedAt: undefined, message };
 }
 
-function before({ spec, specIndex }: ServiceRow): Pick<ServiceRow, "previousSpec" | "previousSpecIndex"> {
+function asPrevious({ spec, specIndex }: ServiceRow): Pick<ServiceRow, "previousSpec" | "previousSpecIndex"> {
   return { previousSpec: spec, previousSpecIndex: specIndex };
 }
 
-function nextRun({ job }: ServiceRow, at: number): ServiceRow["job"] {
-  return job && { iteration: job.iteration + 1, startedAt: at };
+/** Returns a number that no spec of the service has had. */
+function nextSpecIndex({ specIndex, modifyIndex }: ServiceRow): number {
+  return Math.max(specIndex + 1, modifyIndex);
 }
 
-function withVersion(service: ServiceRow, at: number, wanted: number | undefined): ServiceRow | undefined {
-  const version = service.versions.find(({ number }) => number === wanted);
-  return version && withSpec(service, { ...version.spec, Mode: service.spec.Mode }, at);
+/** An unfinished update survives an edit that leaves the workload alone. */
+function statusAfterEdit({ updateStatus, spec: before }: ServiceRow, after: ServiceSpec, change: SpecChange): UpdateStatus | undefined {
+  if (updateStatus === undefined || updateStatus.completedAt !== undefined || change === "workload") return undefined;
+  const { state, startedAt } = updateStatus;
+  if (change === "none" && deepEqual(pauseRulesOf(before), pauseRulesOf(after))) return updateStatus;
+  // The reason for a pause may be gone. If it is not, the planner pauses the update again.
+  if (state === "paused") return statusAt("updating", "update in progress", startedAt);
+  return state === "rollback_paused" ? statusAt("rollback_started", "rollback resumed", startedAt) : updateStatus;
 }
 
-/** Gives the specification a number that none of the service has had, and keeps the present one to return to. */
-function withSpec(service: ServiceRow, spec: ServiceSpec, at: number): ServiceRow {
-  const number = (service.versions[0]?.number ?? 0) + 1;
-  return {
-    ...service,
-    spec,
-    specIndex: Math.max(service.specIndex + 1, service.modifyIndex),
-    versions: [{ number, spec: service.spec, at }, ...service.versions].slice(0, maxVersions),
-  };
+/** Returns the settings that decide whether an update pauses. */
+function pauseRulesOf({ Labels, UpdateConfig, RollbackConfig }: ServiceSpec): readonly unknown[] {
+  const failureRules = [UpdateConfig, RollbackConfig].map((config) => [config?.FailureAction ?? "pause", config?.MaxFailureRatio ?? 0]);
+  return [Labels[CANARY_LABEL], Labels[UPDATE_DEADLINE_LABEL], failureRules];
 }
 
-function differInMore({ Mode: _, ...old }: ServiceSpec, { Mode: _m, ...next }: ServiceSpec): boolean {
-  return !deepEqual(old, next);
+/** A job runs again when it is forced or its work changes. A scheduled job runs only when forced. */
+function jobAfterEdit(service: ServiceRow, spec: ServiceSpec, at: number, isForced: boolean): JobRun | undefined {
+  const { job, spec: before } = service;
+  if (job === undefined) return undefined;
+  const [oldSchedule, schedule] = [scheduleOf(service), scheduleOf({ spec })];
+  const completionsOf = ({ Mode }: ServiceSpec): number => Mode.ReplicatedJob?.TotalCompletions ?? 1;
+  const isResized = completionsOf(before) !== completionsOf(spec);
+  const workOf = ({ TaskTemplate }: ServiceSpec): ServiceSpec["TaskTemplate"] => ({ ...TaskTemplate, RestartPolicy: {} });
+  const isChanged = isResized || !haveSameWorkload(workOf(before), workOf(spec));
+  if (isForced || (isChanged && !schedule.scheduled)) return { iteration: job.iteration + 1, startedAt: at };
+  let next = job;
+  // Times that the new schedule names in the past are not missed runs.
+  if (schedule.expression !== oldSchedule.expression || schedule.timeZone !== oldSchedule.timeZone) next = { ...next, skippedAt: at };
+  if (oldSchedule.scheduled && !schedule.scheduled && job.iteration === 0) return { ...next, completions: 0 };
+  return isResized ? { ...next, completions: job.completions ?? completionsOf(before) } : next;
+}
+
+/** Reports whether the current workload was rolled out completely and has proved to work. */
+function isHealthy({ spec, specIndex, updateStatus }: ServiceRow, { at, listTasks }: RevisionContext): boolean {
+  if (updateStatus?.state === "completed" && spec.UpdateConfig?.FailureAction !== "continue") return true;
+  if (spec.Mode.ReplicatedJob === undefined && spec.Mode.GlobalJob === undefined && updateStatus !== undefined && updateStatus.completedAt === undefined)
+    return false;
+  const tasks = listTasks();
+  const samples = new Map(tasks.map((task) => [task.specIndex, task.spec]));
+  const currentIndexes = new Set(
+    [...samples].flatMap(([index, sample]) => (index === specIndex || haveSameWorkload(sample, spec.TaskTemplate) ? [index] : [])),
+  );
+  const current = tasks.filter((task) => currentIndexes.has(task.specIndex));
+  // Without tasks of its own, a version is trusted unless its rollout has yet to begin.
+  if (current.length === 0) return !tasks.some((task) => isWanted(task) && !hasEnded(task));
+  const monitorMs = spec.UpdateConfig?.Monitor === undefined ? defaultMonitorMs : nanosToMs(spec.UpdateConfig.Monitor);
+  return current.some((task) => {
+    const { state, startedAt, at: changedAt } = task.status;
+    if (task.jobIteration !== undefined && state === "complete") return true;
+    return startedAt !== undefined && (isRunning(task) ? at : changedAt) - startedAt >= monitorMs;
+  });
+}
+
+function lastHealthyVersion({ versions }: ServiceRow): ServiceVersion | undefined {
+  return versions.find(({ unhealthy }) => unhealthy !== true);
+}
+
+/** Returns the version to use instead of the previous spec if that spec never became healthy. */
+function replaceUnhealthyPrevious(service: ServiceRow, context: RevisionContext): ServiceVersion | undefined {
+  const { previousSpec, spec, versions } = service;
+  const healthy = lastHealthyVersion(service);
+  if (previousSpec === undefined || healthy === undefined) return undefined;
+  const isSame = (a: ServiceSpec, b: ServiceSpec): boolean => classifyChange(a, b) === "none";
+  // Rolling back a rollback returns to the version that was left, as in Docker.
+  if (isSame(healthy.spec, previousSpec) || isSame(healthy.spec, spec)) return undefined;
+  const isUnhealthy = isSame(previousSpec, spec) ? !isHealthy(service, context) : versions.find((version) => isSame(version.spec, previousSpec))?.unhealthy;
+  return isUnhealthy === true ? healthy : undefined;
+}
+
+function withVersion(service: ServiceRow, version: ServiceVersion, at: number, wasHealthy: boolean): ServiceRow {
+  const spec = { ...version.spec, Mode: service.spec.Mode };
+  return { ...service, spec, specIndex: nextSpecIndex(service), versions: addVersion(service, at, wasHealthy) };
+}
+
+/** Records the current spec as a version. The limit never evicts the last healthy version. */
+function addVersion({ spec, versions }: ServiceRow, at: number, wasHealthy: boolean): readonly ServiceVersion[] {
+  const all = [{ number: (versions[0]?.number ?? 0) + 1, spec, at, ...(wasHealthy ? {} : { unhealthy: true }) }, ...versions];
+  const healthyAt = all.findIndex(({ unhealthy }) => unhealthy !== true);
+  return healthyAt < maxVersions ? all.slice(0, maxVersions) : [...all.slice(0, maxVersions - 1), ...all.slice(healthyAt, healthyAt + 1)];
 }

@@ -1,4 +1,4 @@
-import type { ServiceRow } from "../../model/index.ts";
+import type { ServiceRow, TaskRow } from "../../model/index.ts";
 import type { Draft } from "./draft.ts";
 import { OVERLAP_LABEL, SCHEDULE_LABEL, TIME_ZONE_LABEL, wordIn } from "./labels.ts";
 import { maxOverlappingRuns } from "./limits.ts";
@@ -32,7 +32,9 @@ export function planSchedule(draft: Draft): void {
   const due = draft.context.nextRun(schedule, Math.max(job.startedAt, job.skippedAt ?? 0));
   if (due === undefined) return;
   if (due > now) return draft.lookAgain(due);
-  const runs = new Set(draft.slots().flatMap(([, slot]) => slot.filter((task) => isWanted(task) && !hasEnded(task)).map(({ jobIteration }) => jobIteration)));
+  // A global task on a lost node would otherwise block all later runs.
+  const isActive = (task: TaskRow): boolean => isWanted(task) && !hasEnded(task) && !(task.slot === 0 && draft.standing(task).kind === "lost");
+  const runs = new Set(draft.slots().flatMap(([, slot]) => slot.filter(isActive).map(({ jobIteration }) => jobIteration)));
   const skip = schedule.overlap === "allow" ? runs.size >= maxOverlappingRuns : schedule.overlap === "forbid" && runs.size > 0;
   draft.changeService({ job: skip ? { ...job, skippedAt: now } : { iteration: job.iteration + 1, startedAt: now } });
   draft.lookAgain(draft.context.nextRun(schedule, now) ?? Number.POSITIVE_INFINITY);

@@ -1,7 +1,8 @@
-import { deepEqual } from "../../base/deep-equal.ts";
-import type { PortConfig, ServiceRow, TaskRow } from "../../model/index.ts";
+import type { ServiceRow, TaskRow } from "../../model/index.ts";
 import { constraintTest, type NodeTest } from "./constraint-match.ts";
+import { hasStarted } from "./liveness.ts";
 import type { NodeLoads } from "./node-loads.ts";
+import { haveSameCredentials, haveSamePlacement, haveSameTaskPorts, haveSameWorkload } from "./spec-changes.ts";
 
 type Verdict = "current" | "outdated" | NodeTest;
 
@@ -19,6 +20,8 @@ export class SpecMatcher {
 
   has(task: TaskRow): boolean {
     if (task.specIndex === this.#service.specIndex) return true;
+    // New registry credentials matter only to a task that may still have to pull its image.
+    if (!hasStarted(task) && !haveSameCredentials(task.spec, this.#service.spec.TaskTemplate)) return false;
     let verdict = this.#verdicts.get(task.specIndex);
     if (verdict === undefined) {
       verdict = this.#compare(task);
@@ -31,15 +34,8 @@ export class SpecMatcher {
   }
 
   #compare({ spec, ports }: TaskRow): Verdict {
-    const { spec: now, endpoint } = this.#service;
-    const { Placement: placementBefore = {}, ...before } = spec;
-    const { Placement: placement = {}, ...after } = now.TaskTemplate;
-    if (!deepEqual(before, after) || !deepEqual(ports.map(ofTask), endpoint.ports.map(ofTask))) return "outdated";
-    return deepEqual(placementBefore, placement) ? "current" : constraintTest(placement.Constraints);
+    const template = this.#service.spec.TaskTemplate;
+    if (!haveSameWorkload(spec, template) || !haveSameTaskPorts(ports, this.#service.endpoint.ports)) return "outdated";
+    return haveSamePlacement(spec, template) ? "current" : constraintTest(template.Placement?.Constraints);
   }
-}
-
-/** What the task itself has of a port. Those of all nodes lead to it from outside, whatever their numbers. */
-function ofTask({ PublishedPort, ...port }: PortConfig): PortConfig {
-  return port.PublishMode === "host" && PublishedPort !== undefined ? { ...port, PublishedPort } : port;
 }

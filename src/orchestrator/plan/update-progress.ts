@@ -35,6 +35,8 @@ export function updateProgress(draft: Draft, options: SurveyOptions, slots = dra
   for (const [, slot] of slots) {
     const newest = slot.find(isWanted) ?? (isSpent(slot) ? slot.find(({ desiredState }) => desiredState !== "remove") : undefined);
     if (newest === undefined) continue;
+    // A global task on a lost node cannot be replaced. It is updated when its node returns.
+    if (newest.slot === 0 && draft.standing(newest).kind === "lost") continue;
     if (!draft.isCurrent(newest)) {
       // Where one of the present specification still works, the newer one is dropped and nothing has to be replaced.
       if (!slot.some((task) => isWanted(task) && isRunning(task) && draft.isCurrent(task))) outdated.push(slot);

@@ -35,7 +35,8 @@ export function planUpdate(draft: Draft): void {
   if (next.length > 0 || found.busy > 0) return;
   if (found.watchUntil > context.now) draft.lookAgain(found.watchUntil);
   else if (found.outdated.length === 0) complete(draft);
-  else if (found.renewed >= canaries) pause(draft, `${found.renewed} of ${total} tasks are updated as canaries: promote the service to update the others`);
+  else if (found.renewed >= canaries)
+    pause(draft, `${found.renewed} of ${total} tasks are updated as canaries: promote the service to update the others`, true);
 }
 
 function replace(draft: Draft, slot: Slot, { Order }: UpdateConfig): void {
@@ -68,10 +69,17 @@ function giveUp(draft: Draft, { FailureAction }: UpdateConfig, taskId: string): 
   draft.lookAgain(context.now);
 }
 
-function pause(draft: Draft, message: string): void {
+function pause(draft: Draft, message: string, awaitsPromotion = false): void {
   const { updateStatus } = draft.service;
   if (updateStatus === undefined) return;
-  draft.changeService({ updateStatus: { ...updateStatus, state: updateStatus.state === "rollback_started" ? "rollback_paused" : "paused", message } });
+  draft.changeService({
+    updateStatus: {
+      ...updateStatus,
+      state: updateStatus.state === "rollback_started" ? "rollback_paused" : "paused",
+      message,
+      ...(awaitsPromotion ? { awaitsPromotion } : {}),
+    },
+  });
   dropUnfinished(draft);
 }
 

@@ -35,7 +35,8 @@ function deployed(before: ServiceRow | undefined, after: ServiceRow | undefined)
   const { updateStatus } = after;
   if (updateStatus !== undefined && updateStatus.state !== before.updateStatus?.state)
     return { kind: "deployment", service, change: updateStatus.state, message: updateStatus.message };
-  return after.specIndex === before.specIndex ? undefined : { kind: "deployment", service, change: "changed", message: "" };
+  const isUnchanged = after.specIndex === before.specIndex && after.versions[0]?.number === before.versions[0]?.number;
+  return isUnchanged ? undefined : { kind: "deployment", service, change: "changed", message: "" };
 }
 
 function taskShape(value: unknown, path: string): void {

@@ -2,7 +2,7 @@ import { asNodeId } from "../../../src/base/ids.ts";
 import { Scope } from "../../../src/base/scope.ts";
 import type { NodeRow, ServiceRow, ServiceSpec, SwarmChange, SwarmWritten, TaskRow } from "../../../src/model/index.ts";
 import { Controllers } from "../../../src/orchestrator/controllers.ts";
-import { reviseService, withoutTimes } from "../../../src/orchestrator/plan/index.ts";
+import { type RevisionContext, reviseService, rollBackService, withoutTimes } from "../../../src/orchestrator/plan/index.ts";
 import { Reports } from "../../../src/orchestrator/reports.ts";
 import type { Platform } from "../../../src/platform/index.ts";
 import type { OrchestratorContext } from "../../../src/server/index.ts";
@@ -128,7 +128,18 @@ export class FakeSwarm implements AsyncDisposable {
   /** As the API does it. */
   setService(name: string, spec: Partial<ServiceSpec>): void {
     const before = this.service(name);
-    this.putService(reviseService(before, { ...before.spec, ...spec }, this.clock.wall()));
+    this.putService(reviseService(before, { ...before.spec, ...spec }, this.#revision(name)));
+  }
+
+  /** Rolls a service back as the API does. Throws if there is no such version. */
+  rollBack(name: string, version?: number): void {
+    const row = rollBackService(this.service(name), this.#revision(name), version);
+    if (row === undefined) throw new Error(`service ${name} has no such version`);
+    this.putService(row);
+  }
+
+  #revision(name: string): RevisionContext {
+    return { at: this.clock.wall(), listTasks: () => this.tasks(name) };
   }
 
   /** Gives all tasks of a service another image, such as `web:2`. */

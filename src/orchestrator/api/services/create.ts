@@ -21,7 +21,7 @@ export const createService: Handler = async (call) => {
     request.registryAuth,
   );
   checkServiceSpec(spec);
-  const told = [...warnings, ...checkLabels(spec), ...checkProcessOptions(view, spec)];
+  const told = [...warnings, ...checkLabels(spec, context.platform.clock.wall()), ...checkProcessOptions(view, spec)];
   checkSize(view, spec);
   checkNetworks(view, spec);
   checkPorts(view, spec, "");

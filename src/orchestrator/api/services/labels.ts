@@ -8,6 +8,7 @@ import {
   PLACEMENT_LABEL,
   REBALANCE_LABEL,
   SCHEDULE_LABEL,
+  scheduleOf,
   TIME_ZONE_LABEL,
   UPDATE_DEADLINE_LABEL,
   VOLUMES_LABEL,
@@ -44,7 +45,7 @@ const OWN = "kvorum.";
  * Refuses values of Kvorum's labels that nobody could follow, and gives a warning for each label that has no effect. `before`: what a service has had already is not
  * looked at again.
  */
-export function checkLabels(spec: ServiceSpec, before: Labels = {}): readonly string[] {
+export function checkLabels(spec: ServiceSpec, now: number, before: Labels = {}): readonly string[] {
   const warnings: string[] = [];
   for (const [name, value] of Object.entries(spec.Labels)) {
     if (!name.startsWith(OWN) || before[name] === value) continue;
@@ -54,6 +55,9 @@ export function checkLabels(spec: ServiceSpec, before: Labels = {}): readonly st
       const fault = check(value, spec.Labels);
       if (fault !== "") throw badRequest(`invalid value "${value}" of label ${name}: ${fault}`);
       if (name === SCHEDULE_LABEL && !isJob(spec)) warnings.push(`Label ${name} has no effect: only jobs run at set times (--mode replicated-job)`);
+      else if (name === SCHEDULE_LABEL && nextCronTime(scheduleOf({ spec }), now) === undefined) {
+        warnings.push(`Schedule "${value}" is never due: the job runs only with --force`);
+      }
     }
   }
   return warnings;

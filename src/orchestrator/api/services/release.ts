@@ -1,5 +1,5 @@
-import type { NodeRow, ServiceRow, SwarmChange, TaskRow, VolumeBinding, VolumeRelease } from "../../../model/index.ts";
-import { describeNode, findDataNode, groupBySlot, isOnLostNode, isRunning, isStateful, isUnplaced, isWanted, withoutTimes } from "../../plan/index.ts";
+import { isOnLostNode, type NodeRow, type ServiceRow, type SwarmChange, type TaskRow, type VolumeBinding, type VolumeRelease } from "../../../model/index.ts";
+import { describeNode, findDataNode, groupBySlot, isRunning, isStateful, isUnplaced, isWanted, withoutTimes } from "../../plan/index.ts";
 import { answer, type Call, type Handler, write } from "../call.ts";
 import { badRequest, refusal } from "../fault.ts";
 import { findNode, findService } from "../references.ts";

@@ -1,6 +1,6 @@
 import { deepEqual } from "../../../base/deep-equal.ts";
 import type { ServiceRow, ServiceSpec } from "../../../model/index.ts";
-import { reviseService, rollBackService, withoutTimes } from "../../plan/index.ts";
+import { type RevisionContext, reviseService, rollBackService, withoutTimes } from "../../plan/index.ts";
 import { answer, type Call, type Handler, warnedBodyOf, write } from "../call.ts";
 import { failure, outOfSequence, refusal } from "../fault.ts";
 import { randomName } from "../names.ts";
@@ -25,10 +25,10 @@ export const updateService: Handler = async (call) => {
   const spec = withPullOptions(given, authOf(call, row));
   const rollback = rollbackOf(call);
   check(call, row, spec);
-  const told = [...warnings, ...checkLabels(spec, row.spec.Labels), ...checkProcessOptions(view, spec, row.spec)];
+  const told = [...warnings, ...checkLabels(spec, context.platform.clock.wall(), row.spec.Labels), ...checkProcessOptions(view, spec, row.spec)];
   if (!hasSeen(row, version)) throw outOfSequence();
-  const now = context.platform.clock.wall();
-  const next = rollback === undefined ? reviseService(row, spec, now) : returned(row, rollback, now);
+  const revision = { at: context.platform.clock.wall(), listTasks: () => view.tasksOfService(row.id) };
+  const next = rollback === undefined ? reviseService(row, spec, revision) : returned(row, rollback, revision);
   checkIngress(view, next.spec);
   await write(call, { table: "services", seen: row.modifyIndex, put: { ...withoutTimes(next), changedOn: row.modifyIndex } });
   return answer(200, { Warnings: told.length === 0 ? null : told });
@@ -71,8 +71,8 @@ function rollbackOf({ query }: Call): "previous" | number | undefined {
   return Number(text);
 }
 
-function returned(row: ServiceRow, to: "previous" | number, now: number): ServiceRow {
-  const back = rollBackService(row, now, to === "previous" ? undefined : to);
+function returned(row: ServiceRow, to: "previous" | number, revision: RevisionContext): ServiceRow {
+  const back = rollBackService(row, revision, to === "previous" ? undefined : to);
   if (back === undefined) throw refusal("FailedPrecondition", `service ${row.id} does not have a ${to === "previous" ? "previous spec" : `version ${to}`}`);
   return back;
 }

@@ -2,6 +2,7 @@ import {
   CAPABILITY_TITLES,
   type ExplainedTask,
   type Explanation,
+  isOnLostNode,
   listMissingCapabilities,
   type NodeRow,
   type ServiceRow,
@@ -45,8 +46,17 @@ export function* explain(view: SwarmView, subject: Subject, now: number): Genera
     explained.push(explainTask(view, task, isUnplaced(task) ? (remedies.get(key) ?? []) : []));
     yield;
   }
-  const summary = summaryOf(subject, tasks) ?? explained[0]?.text ?? "";
-  return { kind, id: row.id, name: nameOf(subject), summary, tasks: explained, omitted: tasks.length - shown.length };
+  const summary = summaryOf(view, subject, tasks) ?? explained[0]?.text ?? "";
+  const awaitsPromotion = kind === "service" && row.updateStatus?.state === "paused" && row.updateStatus.awaitsPromotion === true;
+  return {
+    kind,
+    id: row.id,
+    name: nameOf(subject),
+    summary,
+    tasks: explained,
+    omitted: tasks.length - shown.length,
+    ...(awaitsPromotion ? { awaitsPromotion } : {}),
+  };
 }
 
 function tasksOf(view: SwarmView, { kind, row }: Subject): readonly TaskRow[] {
@@ -61,10 +71,10 @@ function tasksOf(view: SwarmView, { kind, row }: Subject): readonly TaskRow[] {
 }
 
 /** `undefined`: its one task says it all. */
-function summaryOf({ kind, row }: Subject, tasks: readonly TaskRow[]): string | undefined {
+function summaryOf(view: SwarmView, { kind, row }: Subject, tasks: readonly TaskRow[]): string | undefined {
   switch (kind) {
     case "service":
-      return summaryOfService(row, tasks);
+      return summaryOfService(view, row, tasks);
     case "node":
       return [summaryOfNode(row, tasks), ...describeMissingCapabilities(row)].join("; ");
     case "task":
@@ -117,17 +127,19 @@ function shortName(view: SwarmView, { serviceId, serviceName, slot, nodeId }: Ta
   return `${view.services.get(serviceId)?.spec.Name ?? serviceName}.${slot || nodeId}`;
 }
 
-function summaryOfService({ spec, updateStatus, job }: ServiceRow, tasks: readonly TaskRow[]): string {
+function summaryOfService(view: SwarmView, { spec, updateStatus, job }: ServiceRow, tasks: readonly TaskRow[]): string {
   const { Replicated, ReplicatedJob, GlobalJob } = spec.Mode;
-  const wanted = tasks.filter(isWanted);
+  const isLost = (task: TaskRow): boolean => !hasEnded(task) && isOnLostNode(task, view.nodes.get(task.nodeId));
+  const wanted = tasks.filter((task) => isWanted(task) && !isLost(task));
   const running = wanted.filter(isRunning).length;
+  const lost = tasks.filter((task) => isWanted(task) && isRunning(task) && isLost(task)).length;
   const completed = tasks.filter(({ jobIteration, status }) => jobIteration === job?.iteration && status.state === "complete").length;
   const waiting = wanted.filter((task) => isUnplaced(task));
   const counts =
     ReplicatedJob !== undefined || GlobalJob !== undefined
-      ? `${running} tasks run, ${completed}${ReplicatedJob === undefined ? "" : ` of ${ReplicatedJob.TotalCompletions ?? 1}`} have completed`
+      ? `${running} tasks run, ${completed}${ReplicatedJob === undefined ? "" : ` of ${job?.completions ?? ReplicatedJob.TotalCompletions ?? 1}`} have completed`
       : Replicated === undefined
-        ? `${running} of ${wanted.length} tasks run, one on each node that meets the constraints`
+        ? `${running} of ${new Set(wanted.map(({ nodeId }) => nodeId)).size} tasks run, one on each node that meets the constraints`
         : `${running} of ${Replicated.Replicas ?? 1} ${Replicated.Replicas === 1 ? "replica runs" : "replicas run"}`;
   const [first] = waiting;
   const pending =
@@ -135,7 +147,8 @@ function summaryOfService({ spec, updateStatus, job }: ServiceRow, tasks: readon
       ? ""
       : `; ${waiting.length} ${waiting.length === 1 ? "waits" : "wait"} for a node: ${first.status.error || "the next plan places them"}`;
   const update = updateStatus === undefined || updateStatus.completedAt !== undefined ? "" : `; ${updateStatus.message}`;
-  return `${counts}${pending}${update}`;
+  const unreachable = lost === 0 ? "" : `; ${lost} ${lost === 1 ? "task is" : "tasks are"} unreachable`;
+  return `${counts}${unreachable}${pending}${update}`;
 }
 
 function summaryOfNode({ spec, status }: NodeRow, tasks: readonly TaskRow[]): string {

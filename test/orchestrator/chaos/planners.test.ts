@@ -28,14 +28,21 @@ const PLANTED = {
       (task) => justPlaced(task) && task.serviceId === "plain" && task.slot === 2,
       (task) => [task, { ...task, id: `${task.id}x` }],
     ),
-    finds: /is to run 2 times/,
+    finds: /is to run 2 times|runs twice/,
+  },
+  "a task that leaves its volume behind": {
+    tamper: spoil(
+      (task) => justPlaced(task) && task.serviceId === "db" && task.reason?.by !== "scale",
+      (task) => [{ ...task, nodeId: task.nodeId === "n1" ? "n2" : "n1" }],
+    ),
+    finds: /but its data is on/,
   },
   "a task that is never told to stop": {
     tamper: spoil(
       ({ desiredState }) => desiredState === "remove",
       () => [],
     ),
-    finds: /is to run 2 times|tasks that run, not|tasks too many|is written though nothing happens/,
+    finds: /is to run 2 times|runs twice|tasks that run, not|tasks too many|is written though nothing happens/,
   },
 } as const;
 

@@ -2,6 +2,7 @@ import type { ServiceSpec } from "../../../src/model/index.ts";
 import { isWanted, REBALANCE_LABEL } from "../../../src/orchestrator/plan/index.ts";
 import { FakeSwarm, type FakeSwarmOptions, seeded } from "../support/fake-swarm.ts";
 import { Laws } from "./laws.ts";
+import { SlotInvariants } from "./slot-invariants.ts";
 
 const NODES = ["n1", "n2", "n3", "n4", "n5"] as const;
 /** These always have what constraints ask for. */
@@ -21,6 +22,7 @@ const SERVICES: Readonly<Record<string, Partial<ServiceSpec>>> = {
   picky: spec("stop-first", { Placement: { Constraints: [SSD] } }),
   large: spec("stop-first", { Resources: { Reservations: { MemoryBytes: 3 * 2 ** 30 } } }),
   port: spec("stop-first", {}, { EndpointSpec: { Ports: [{ TargetPort: 80, PublishedPort: 8_080, PublishMode: "host" }] } }),
+  db: spec("stop-first", { ContainerSpec: { Image: "app:1", Mounts: [{ Type: "volume", Source: "data-{{.Task.Slot}}", Target: "/data" }] } }),
   all: spec("stop-first", { Placement: { Constraints: [SSD] } }, { Mode: { Global: {} } }),
 };
 
@@ -34,7 +36,7 @@ export async function firstFault(seed: number, { restless = false, ...options }:
   const random = seeded(seed);
   let calm = true;
   const ends = () => (!calm && random.int(2_000) === 0 ? "failed" : undefined);
-  await using swarm = new FakeSwarm({ ...options, seed, behaviour: { ends } });
+  await using swarm = new FakeSwarm({ ...options, seed, behaviour: { ends, stopMs: 600 } });
   swarm.addCluster();
   for (const name of NODES) {
     swarm.addNode(name);
@@ -42,10 +44,11 @@ export async function firstFault(seed: number, { restless = false, ...options }:
   }
   for (const [name, given] of Object.entries(SERVICES)) swarm.addService(name, given);
   const laws = new Laws();
+  const slots = new SlotInvariants();
   const touched = new Set<string>();
   let fault: string | undefined;
   const check = (): void => {
-    fault ??= laws.broken(swarm.view, touched);
+    fault ??= laws.broken(swarm.view, touched) ?? slots.check(swarm.view, swarm.nodes.values());
     if (restless && !calm) swarm.lead();
   };
   const run = (ms: number): Promise<void> => swarm.run(ms, check);
@@ -72,14 +75,18 @@ type Random = ReturnType<typeof seeded>;
 
 function disturb(swarm: FakeSwarm, random: Random, touched: Set<string>): void {
   const node = NODES[random.int(NODES.length)] ?? "n1";
-  const service = Object.keys(SERVICES)[random.int(5)] ?? "plain";
+  const service = Object.keys(SERVICES)[random.int(6)] ?? "plain";
   const acts: readonly (readonly [string, () => void])[] = [
     [service, () => swarm.setService(service, { Mode: { Replicated: { Replicas: random.int(5) } } })],
     [service, () => swarm.setImage(service, `app:${random.int(100)}`)],
+    [service, () => swarm.service(service).previousSpec === undefined || swarm.rollBack(service)],
+    ["", () => swarm.setService(service, { Labels: { ...swarm.service(service).spec.Labels, edit: String(random.int(100)) } })],
+    ["all", () => swarm.setImage("all", `app:${random.int(100)}`)],
     [node, () => swarm.setNode(node, { Availability: (["drain", "pause", "active"] as const)[random.int(3)] ?? "active" })],
     [node, () => STABLE.has(node) || swarm.setNode(node, { Labels: { disk: random.int(2) === 0 ? "ssd" : "hdd" } })],
     [node, () => lose(swarm, node, true)],
     [node, () => lose(swarm, node, false)],
+    [node, () => stopAgent(swarm, node)],
     [node, () => heal(swarm, node)],
     ["", () => swarm.lead()],
   ];
@@ -94,6 +101,12 @@ function lose(swarm: FakeSwarm, node: string, dead: boolean): void {
   if (dead) fake?.die();
   else if (fake !== undefined) fake.connected = false;
   swarm.sight(node, "failed");
+}
+
+/** Its agent stops in an orderly way, and its containers keep running. */
+function stopAgent(swarm: FakeSwarm, node: string): void {
+  Object.assign(swarm.nodes.get(node) ?? {}, { connected: false });
+  swarm.sight(node, "left");
 }
 
 function heal(swarm: FakeSwarm, node: string): void {

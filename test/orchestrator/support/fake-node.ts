@@ -19,6 +19,9 @@ const ENGINE_PORT = 32_768;
 interface Container {
   state: TaskState;
   since: number;
+  hasRun?: boolean;
+  /** When it was told to stop. */
+  signalledAt?: number;
 }
 
 /** An agent with its engine: takes up the work it is given, and tells how it goes. */
@@ -43,7 +46,7 @@ export class FakeNode {
   /** Everything on it stops, as when its power is cut. */
   die(): void {
     this.alive = false;
-    this.#containers.clear();
+    for (const container of this.#containers.values()) if (container.state === "running") container.state = "failed";
   }
 
   /** Does what is due; gives the report, or `undefined` when nothing is new. */
@@ -62,18 +65,23 @@ export class FakeNode {
     this.#containers.set(task.id, container);
     const next = this.#next(task, container, now);
     if (next !== undefined && next !== container.state) Object.assign(container, { state: next, since: now });
+    container.hasRun ||= container.state === "running";
     if (rank(container.state) <= rank(task.status.state)) return undefined;
     const exitCode = hasEnded({ status: { ...task.status, state: container.state } }) ? (container.state === "failed" ? 1 : 0) : undefined;
     const error = container.state === "failed" ? "task: non-zero exit (1)" : "";
     const ports = task.ports.map((port) => (port.PublishMode === "host" ? port : { ...port, PublishedPort: ENGINE_PORT }));
-    return { ...task.status, state: container.state, at: now, message: container.state, error, exitCode, ports };
+    const containerId = container.hasRun === true ? task.id : "";
+    return { ...task.status, state: container.state, at: now, message: container.state, error, exitCode, ports, containerId };
   }
 
-  #next(task: TaskRow, { state, since }: Container, now: number): TaskState | undefined {
+  #next(task: TaskRow, container: Container, now: number): TaskState | undefined {
+    const { state, since } = container;
     if (rank(state) > rank("running")) return undefined;
     const { startMs, stopMs, prepares, starts, ends } = this.#behaviour;
-    // A container that the store believes to run is gone when this node has lost its power.
-    if (!isWanted(task)) return now - since >= stopMs || state !== "running" ? "shutdown" : undefined;
+    if (!isWanted(task)) {
+      container.signalledAt ??= now;
+      return now - container.signalledAt >= stopMs || state !== "running" ? "shutdown" : undefined;
+    }
     if (state === "running") return ends(task, now - since);
     if (rank(state) < rank("preparing")) return "preparing";
     if (state === "preparing" && !prepares(task)) return "rejected";

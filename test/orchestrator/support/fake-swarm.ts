@@ -144,7 +144,8 @@ export class FakeSwarm implements AsyncDisposable {
 
   /** Gives all tasks of a service another image, such as `web:2`. */
   setImage(name: string, image: string): void {
-    this.setService(name, { TaskTemplate: { ...this.service(name).spec.TaskTemplate, ContainerSpec: { Image: image } } });
+    const { TaskTemplate } = this.service(name).spec;
+    this.setService(name, { TaskTemplate: { ...TaskTemplate, ContainerSpec: { ...TaskTemplate.ContainerSpec, Image: image } } });
   }
 
   putService(row: ServiceRow): void {

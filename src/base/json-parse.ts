@@ -1,8 +1,16 @@
 import type { JsonObject, JsonValue } from "./json.ts";
+import { describePosition } from "./text-file.ts";
 
 /** What is not JSON. The message is Go's (encoding/json), since Consul's clients see it. */
 export class JsonSyntaxError extends Error {
   override readonly name = "JsonSyntaxError";
+  /** The position of the unexpected character in the text, if there is one. */
+  readonly offset: number | undefined;
+
+  constructor(message: string, offset?: number) {
+    super(message);
+    this.offset = offset;
+  }
 }
 
 /** A deeper nesting than this is refused; Go allows 10,000, which would cost this parser its stack. */
@@ -26,6 +34,17 @@ export function parseWholeJson(text: string): JsonValue {
   const value = parser.value("looking for beginning of value", 0);
   if (!parser.atEnd()) throw parser.unexpected("after top-level value");
   return value;
+}
+
+/** Like `parseWholeJson`, but errors name the line and column. Use it for files that users write. */
+export function parseJsonFile(text: string): JsonValue {
+  try {
+    return parseWholeJson(text);
+  } catch (error) {
+    if (!(error instanceof JsonSyntaxError) || error.offset === undefined) throw error;
+    if (error.offset >= text.length) throw new JsonSyntaxError("unexpected end of JSON input");
+    throw new JsonSyntaxError(`${error.message} at ${describePosition(text, error.offset)}`, error.offset);
+  }
 }
 
 /** A whole number with more is refused: Go has no type for it either, and to read a million digits would keep the loop for half a second. */
@@ -54,7 +73,7 @@ class Parser {
 
   unexpected(where: string): JsonSyntaxError {
     const char = this.#text[this.#at];
-    return new JsonSyntaxError(char === undefined ? "unexpected EOF" : `invalid character ${quoteChar(char)} ${where}`);
+    return new JsonSyntaxError(char === undefined ? "unexpected EOF" : `invalid character ${quoteChar(char)} ${where}`, this.#at);
   }
 
   value(where: string, depth: number): JsonValue {

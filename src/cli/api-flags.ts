@@ -2,10 +2,11 @@ import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import { fileError } from "../base/file-error.ts";
+import { decodeAsciiText } from "../base/text-file.ts";
 import { Client, type ClientOptions, clientOptionsOf, type TlsClientOptions, tlsFilesOf } from "../client/index.ts";
 import type { Terminal } from "./command.ts";
 import type { FlagSpec, Flags } from "./flags.ts";
-import { readText } from "./input.ts";
+import { readBytes, readText } from "./input.ts";
 
 /** Which agent to ask. */
 export const CLIENT_FLAGS: readonly FlagSpec[] = [
@@ -85,7 +86,7 @@ async function filesIn(folder: string): Promise<readonly string[]> {
 
 async function pemIn(what: string, path: string): Promise<Uint8Array> {
   try {
-    return await readText(path);
+    return Buffer.from(decodeAsciiText(await readBytes(path), path));
   } catch (error) {
     throw new KvorumError("config", `Error loading ${what}: ${messageOf(error)}`, { cause: error });
   }
@@ -93,7 +94,7 @@ async function pemIn(what: string, path: string): Promise<Uint8Array> {
 
 async function tokenIn(path: string): Promise<string> {
   try {
-    return (await readText(path)).toString("utf8").trim();
+    return (await readText(path)).trim();
   } catch (error) {
     throw new KvorumError("config", `Error loading token file: ${messageOf(error)}`, { cause: error });
   }

@@ -1,9 +1,12 @@
+// Reads what the user passes to a command: files, standard input and literal arguments. Every
+// function rejects with `FileError`.
 import { readFile } from "node:fs/promises";
 import { fileError } from "../base/file-error.ts";
+import { decodeText } from "../base/text-file.ts";
 import type { Terminal } from "./command.ts";
 
-/** A whole file. Rejects with `FileError`. */
-export async function readText(path: string): Promise<Buffer> {
+/** Reads a file unchanged. Use it for opaque data such as values and secrets. */
+export async function readBytes(path: string): Promise<Buffer> {
   try {
     return await readFile(path);
   } catch (error) {
@@ -11,13 +14,28 @@ export async function readText(path: string): Promise<Buffer> {
   }
 }
 
-/** Data of an argument: `@file`, `-` for standard input, else the text itself. Rejects with `FileError`. */
-export async function dataOf(argument: string, terminal: Terminal): Promise<Buffer> {
-  if (argument === "-") return terminal.input();
-  return argument.startsWith("@") ? readText(argument.slice(1)) : Buffer.from(argument);
+/** Reads a text file in any common encoding. */
+export async function readText(path: string): Promise<string> {
+  return decodeText(await readBytes(path), path);
 }
 
-/** A secret of an argument, in the same three forms: what stands in a command line is in the history of the shell. Rejects with `FileError`. */
+export async function readStdinText(terminal: Terminal): Promise<string> {
+  return decodeText(await terminal.input(), "standard input");
+}
+
+/** Resolves `@FILE`, `-` for standard input, or a literal value, to unchanged bytes. */
+export async function readBytesArgument(argument: string, terminal: Terminal): Promise<Buffer> {
+  if (argument === "-") return terminal.input();
+  return argument.startsWith("@") ? readBytes(argument.slice(1)) : Buffer.from(argument);
+}
+
+/** Resolves `@FILE`, `-` for standard input, or a literal value, to text. */
+export async function readTextArgument(argument: string, terminal: Terminal): Promise<string> {
+  if (argument === "-") return readStdinText(terminal);
+  return argument.startsWith("@") ? readText(argument.slice(1)) : argument;
+}
+
+/** Like `readTextArgument`, without surrounding whitespace. */
 export async function secretOf(argument: string, terminal: Terminal): Promise<string> {
-  return (await dataOf(argument, terminal)).toString("utf8").trim();
+  return (await readTextArgument(argument, terminal)).trim();
 }

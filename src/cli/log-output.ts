@@ -1,9 +1,10 @@
-import { messageOf } from "../base/errors.ts";
+import { KvorumError, messageOf } from "../base/errors.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { LogLevel } from "../platform/index.ts";
 import type { Terminal } from "./command.ts";
 import { isJournalStream, withPriority } from "./journald.ts";
 import { LogFile } from "./log-file.ts";
+import { Syslog } from "./syslog.ts";
 
 /**
  * Where the log goes: standard output, and a file when there is one. Lines are held back until `release`, so that the banner
@@ -13,6 +14,7 @@ export class LogOutput {
   readonly #terminal: Terminal;
   readonly #file: LogFile | undefined;
   readonly #isJournal: boolean;
+  #syslog: Syslog | undefined;
   #held: string[] | undefined = [];
 
   constructor(
@@ -28,6 +30,7 @@ export class LogOutput {
 
   readonly write = (text: string, level: LogLevel = "info"): void => {
     this.#file?.write(text);
+    this.#syslog?.write(text, level);
     const line = this.#isJournal ? withPriority(indented(text), level) : indented(text);
     if (this.#held === undefined) this.#terminal.write(line);
     else this.#held.push(line);
@@ -40,7 +43,20 @@ export class LogOutput {
     for (const text of held) this.#terminal.write(text);
   }
 
+  /** Also sends the log to syslog. If that fails, reports the reason and continues without it. */
+  async openSyslog(facility: string): Promise<void> {
+    const report = (reason: string): void => this.#terminal.error(`==> Cannot write to syslog: ${reason}`);
+    try {
+      this.#syslog = await Syslog.open(facility, report);
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      report(error.message);
+    }
+  }
+
   async close(): Promise<void> {
+    this.#syslog?.[Symbol.dispose]();
+    this.#syslog = undefined;
     await this.#file?.close();
   }
 }

@@ -3,6 +3,7 @@ import { collectBytes } from "../base/byte-collector.ts";
 import { KvorumError } from "../base/errors.ts";
 import type { JsonValue } from "../base/json.ts";
 import { parseWholeJson } from "../base/json-parse.ts";
+import { createTimeoutSignal } from "../platform/dial/index.ts";
 import { type Endpoint, parseEndpoint } from "./address.ts";
 import { DialAgent, type TlsClientOptions, tlsIdentityOf } from "./dial-agent.ts";
 import { StatusError, transportError } from "./errors.ts";
@@ -164,7 +165,7 @@ function isList(value: Query[string]): value is readonly string[] {
 }
 
 function signalOf({ timeoutMs, signal }: CallOptions): { readonly signal?: AbortSignal } {
-  const signals = [...(signal === undefined ? [] : [signal]), ...(timeoutMs === undefined ? [] : [AbortSignal.timeout(timeoutMs)])];
+  const signals = [...(signal === undefined ? [] : [signal]), ...(timeoutMs === undefined ? [] : [createTimeoutSignal(timeoutMs)])];
   if (signals.length === 0) return {};
   return { signal: AbortSignal.any(signals) };
 }

@@ -1,6 +1,6 @@
 import { Agent } from "node:http";
 import { Duplex } from "node:stream";
-import { dialUrl, proxyCredentials, proxyFor, type TlsIdentity } from "../platform/dial/index.ts";
+import { createTimeoutSignal, dialUrl, proxyCredentials, proxyFor, type TlsIdentity } from "../platform/dial/index.ts";
 import type { Endpoint } from "./address.ts";
 import { connectTimeoutMs } from "./limits.ts";
 
@@ -40,7 +40,7 @@ export class DialAgent extends Agent {
 
   /** Node's own name for what makes a connection; it takes the socket by the callback. */
   override createConnection(_options: unknown, done?: (error: Error | null, socket: Duplex) => void): undefined {
-    const patience = { timeoutMs: connectTimeoutMs, signal: AbortSignal.timeout(connectTimeoutMs) };
+    const patience = { timeoutMs: connectTimeoutMs, signal: createTimeoutSignal(connectTimeoutMs) };
     dialUrl(this.#url, { identity: this.#identity, skipVerify: this.#skipVerify }, patience).then(
       ({ socket }) => done?.(null, socket.setNoDelay(true)),
       (error: Error) => done?.(error, NO_SOCKET),

@@ -1,5 +1,7 @@
+import { FileError } from "../base/file-error.ts";
 import { isJsonObject, type JsonValue } from "../base/json.ts";
-import { JsonSyntaxError, parseWholeJson } from "../base/json-parse.ts";
+import { JsonSyntaxError, parseJsonFile } from "../base/json-parse.ts";
+import { decodeText } from "../base/text-file.ts";
 import { HclError, parseHcl } from "../hcl/index.ts";
 import { buildConfig, type Host } from "./build.ts";
 import { ConfigError, decodeConfig } from "./decode.ts";
@@ -59,11 +61,13 @@ export async function loadConfig({ flags, files, host, override }: LoadRequest):
  * What files and folders say of services and checks, and of nothing else. A file may also be the body of a registration by the API: one service, without
  * a `service` around it. Rejects with `ConfigError` that names file and key.
  */
-export async function loadDefinitions(paths: readonly string[], files: ConfigFiles): Promise<Pick<RuntimeConfig, "services" | "checks">> {
+export async function loadDefinitions(paths: readonly string[], files: ConfigFiles): Promise<Pick<RuntimeConfig, "services" | "checks" | "warnings">> {
   const read: Source[] = [];
-  for (const path of paths) read.push(...(await readPath(path, { files, format: undefined, skipped: [], bodies: true })));
+  const skipped: string[] = [];
+  for (const path of paths) read.push(...(await readPath(path, { files, format: undefined, skipped, bodies: true })));
   const each = read.map(({ settings }) => new Reader(settings));
   return {
+    warnings: skipped,
     services: each.flatMap((from) => [...from.trees("services"), ...from.trees("service")]),
     checks: each.flatMap((from) => [...from.trees("checks"), ...from.trees("check")]),
   };
@@ -98,30 +102,41 @@ async function readPath(path: string, reading: Reading): Promise<readonly Source
   const { files } = reading;
   const kind = await files.kind(path);
   if (kind === "none") throw new ConfigError(`config: Open failed on ${path}. open ${path}: no such file or directory`);
-  if (kind === "file") return readFile(path, reading);
+  if (kind === "file") return readFile(path, reading, true);
   const found: Source[] = [];
   for (const name of [...(await files.list(path))].sort()) {
     const inner = `${path.replace(/\/+$/, "")}/${name}`.replace(/^(\.\/+)+/, "");
-    if ((await files.kind(inner)) === "file") found.push(...(await readFile(inner, reading)));
+    if ((await files.kind(inner)) === "file") found.push(...(await readFile(inner, reading, false)));
   }
   return found;
 }
 
-async function readFile(path: string, { files, format, skipped, bodies = false }: Reading): Promise<readonly Source[]> {
-  const chosen = format ?? endingOf(path);
-  if (chosen === undefined) {
+/** `isNamed` means that the user named the file itself, rather than its directory. */
+async function readFile(path: string, { files, format, skipped, bodies = false }: Reading, isNamed: boolean): Promise<readonly Source[]> {
+  const chosen = format ?? endingOf(isNamed ? path.toLowerCase() : path);
+  if (chosen === undefined && !(isNamed && bodies)) {
     skipped.push(`skipping file ${path}, extension must be .hcl or .json, or config format must be set`);
     return [];
   }
   const content = await files.read(path);
   if (content.length > maxConfigFileBytes) throw new ConfigError(`config: ${path} is larger than ${maxConfigFileBytes} bytes`);
-  return [parseSource(path, content.toString("utf8"), chosen, bodies)];
+  const parse = (text: string): Source => parseSource(path, text, chosen ?? (/^\s*\{/.test(text) ? "json" : "hcl"), bodies);
+  try {
+    return [parse(decodeText(content, path))];
+  } catch (error) {
+    if (!(error instanceof FileError)) throw error;
+    // Invalid UTF-8 in a comment does no harm, and must not stop an agent after an upgrade.
+    const lossy = content.toString("utf8");
+    const isInCommentsOnly = chosen === "hcl" && !lossy.replace(/^\s*(#|\/\/).*/gm, "").includes("\ufffd");
+    if (isInCommentsOnly) return [parse(lossy.replaceAll("\r\n", "\n"))];
+    throw new ConfigError(error.message, { cause: error });
+  }
 }
 
 /** One source of settings, checked. Throws `ConfigError` that names it. */
 export function parseSource(name: string, text: string, format: Format, bodies = false): Source {
   try {
-    const given = format === "hcl" ? parseHcl(text) : parseJsonFile(text);
+    const given = format === "hcl" ? parseHcl(text) : parseJsonSettings(text);
     // Whoever gets the body looks into it.
     return { name, settings: bodies && isBody(given) ? { service: given as Definition } : decodeConfig(given, format) };
   } catch (error) {
@@ -135,14 +150,14 @@ function isBody(given: JsonValue): boolean {
   return isJsonObject(given) && Object.keys(given).some((key) => key.toLowerCase() === "name");
 }
 
-function parseJsonFile(text: string): JsonValue {
+function parseJsonSettings(text: string): JsonValue {
   if (text === "") return {};
   try {
-    const value = parseWholeJson(text);
+    const value = parseJsonFile(text);
     if (value === null) return {};
     return isJsonObject(value) ? { ...value } : value;
   } catch (error) {
-    if (error instanceof JsonSyntaxError) throw new ConfigError(error.message.replace(/^(unexpected )?EOF$/, "unexpected end of JSON input"), { cause: error });
+    if (error instanceof JsonSyntaxError) throw new ConfigError(error.message, { cause: error });
     throw error;
   }
 }

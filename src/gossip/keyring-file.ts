@@ -1,5 +1,6 @@
 import { dirname } from "node:path";
 import { KvorumError, messageOf } from "../base/errors.ts";
+import { decodeText } from "../base/text-file.ts";
 import type { Files } from "../platform/index.ts";
 import { checkKey } from "./keyring.ts";
 
@@ -8,7 +9,7 @@ export async function readKeyringFile(files: Files, path: string): Promise<reado
   const content = await files.read(path);
   if (content === undefined) return undefined;
   try {
-    const list: unknown = JSON.parse(content.toString("utf8"));
+    const list: unknown = JSON.parse(decodeText(content, path));
     if (!Array.isArray(list) || list.length === 0 || !list.every((each) => typeof each === "string")) throw new TypeError("it is not a list of keys");
     return list.map(decodeGossipKey);
   } catch (error) {

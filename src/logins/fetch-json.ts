@@ -1,6 +1,7 @@
 import { KvorumError, messageOf } from "../base/errors.ts";
 import type { JsonValue } from "../base/json.ts";
 import { parseJson } from "../base/json-parse.ts";
+import { redactUrl } from "../base/redact-url.ts";
 import type { WebClient } from "../platform/index.ts";
 
 const TIMEOUT_MS = 10_000;
@@ -17,7 +18,7 @@ export interface JsonRequest {
 
 /** Fetches a JSON document, following redirects. Rejects with `unavailable` on any failure. */
 export async function fetchJson(web: WebClient | undefined, { url, caCert, bearerToken, body }: JsonRequest): Promise<JsonValue> {
-  const failure = (reason: string, cause?: unknown): KvorumError => new KvorumError("unavailable", `Failed to fetch ${url}: ${reason}`, { cause });
+  const failure = (reason: string, cause?: unknown): KvorumError => new KvorumError("unavailable", `Failed to fetch ${redactUrl(url)}: ${reason}`, { cause });
   if (web === undefined) throw failure("this agent has no HTTP client");
 
   const headers: [string, string][] = [["Accept", "application/json"]];

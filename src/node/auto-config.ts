@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import { Scope } from "../base/scope.ts";
+import { decodeText } from "../base/text-file.ts";
 import { createRequest, isOver } from "../certificates/index.ts";
 import type { Definition } from "../config/index.ts";
 import { splitJoinAddress } from "../gossip/index.ts";
@@ -89,7 +90,7 @@ async function tokenOf({ config: { autoConfig }, platform, env }: IntroductionOp
     const ways = "auto_config.intro_token, auto_config.intro_token_file or the CONSUL_INTRO_TOKEN environment variable";
     throw new KvorumError("config", `One of ${ways} must be set to enable auto_config`);
   }
-  const token = (await platform.files.read(file))?.toString("utf8").trim() ?? "";
+  const token = decodeText((await platform.files.read(file)) ?? Buffer.alloc(0), file).trim();
   if (token === "") throw new KvorumError("config", `auto_config.intro_token_file ${JSON.stringify(file)} has no token`);
   return token;
 }

@@ -1,4 +1,5 @@
 import { KvorumError, messageOf } from "../base/errors.ts";
+import { decodeAsciiText } from "../base/text-file.ts";
 import type { InterfaceTls, RuntimeConfig } from "../config/index.ts";
 import type { Credentials, HttpsOptions } from "../http/index.ts";
 import type { Files, TlsIdentity } from "../platform/index.ts";
@@ -67,6 +68,7 @@ async function pem(key: string, path: string, files: Files): Promise<Buffer> {
     throw new KvorumError("config", `${key}: ${messageOf(error)}`, { cause: error });
   }
   if (content === undefined) throw new KvorumError("config", `${key}: open ${path}: no such file or directory`);
-  if (!content.includes("-----BEGIN ")) throw new KvorumError("config", `${key}: ${path} contains no PEM data`);
-  return content;
+  const text = decodeAsciiText(content, path);
+  if (!text.includes("-----BEGIN ")) throw new KvorumError("config", `${key}: ${path} contains no PEM data`);
+  return Buffer.from(text);
 }

@@ -1,7 +1,5 @@
+import { Timer } from "./dial/index.ts";
 import type { Clock, MonotonicMs, UnixMs } from "./ports.ts";
-
-/** The longest wait one timer of Node can hold, milliseconds; it fires at once for anything above. */
-const MAX_TIMER_MS = 2 ** 31 - 1;
 
 /** The clock of this machine. */
 export const realClock: Clock = {
@@ -24,24 +22,5 @@ class Immediate implements Disposable {
 
   [Symbol.dispose](): void {
     clearImmediate(this.#handle);
-  }
-}
-
-class Timer implements Disposable {
-  #handle: NodeJS.Timeout;
-
-  constructor(ms: number, run: () => void) {
-    this.#handle = this.#start(ms, run);
-  }
-
-  #start(ms: number, run: () => void): NodeJS.Timeout {
-    if (ms <= MAX_TIMER_MS) return setTimeout(run, ms);
-    return setTimeout(() => {
-      this.#handle = this.#start(ms - MAX_TIMER_MS, run);
-    }, MAX_TIMER_MS);
-  }
-
-  [Symbol.dispose](): void {
-    clearTimeout(this.#handle);
   }
 }

@@ -1,11 +1,13 @@
+import { Timer } from "./dial/index.ts";
+
 /** A signal that is given after so long, or earlier when another one is. Disposing ends the wait. */
 export class Deadline implements Disposable {
   readonly #controller = new AbortController();
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: Timer;
   readonly #outer: AbortSignal | undefined;
 
   constructor(ms: number, outer: AbortSignal | undefined) {
-    this.#timer = setTimeout(this.#give, Math.max(0, ms));
+    this.#timer = new Timer(ms, this.#give);
     this.#outer = outer;
     if (outer?.aborted === true) this.#give();
     else outer?.addEventListener("abort", this.#give, { once: true });
@@ -16,7 +18,7 @@ export class Deadline implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    clearTimeout(this.#timer);
+    this.#timer[Symbol.dispose]();
     this.#outer?.removeEventListener("abort", this.#give);
   }
 

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import { shellOf } from "../base/shell.ts";
-import { codeOf } from "./dial/index.ts";
+import { codeOf, Timer } from "./dial/index.ts";
 import { refuseMissing } from "./executable.ts";
 import { PROCESS_GRACE_MS, PROCESS_LINGER_MS } from "./limits.ts";
 import type { Processes, ProcessRequest, ProcessResult } from "./outside-ports.ts";
@@ -53,21 +53,21 @@ export class RealProcesses implements Processes {
         timedOut = true;
         kill();
       };
-      const timer = timeoutMs === undefined ? undefined : setTimeout(late, timeoutMs);
+      const timer = timeoutMs === undefined ? undefined : new Timer(timeoutMs, late);
       const watched = endedBy(signal, () => child.pid, kill);
       child.stdout.on("data", take);
       child.stderr.on("data", stderr === undefined ? take : (chunk: Buffer) => stderr.add(chunk));
       child.stdin.on("error", () => undefined); // a program that does not read its input is within its rights
       child.stdin.end(stdin);
       child.on("error", (error) => {
-        clearTimeout(timer);
+        timer?.[Symbol.dispose]();
         watched[Symbol.dispose]();
         reject(new KvorumError("unavailable", `fork/exec ${program}: ${wordsOf(error)}`, { cause: error }));
       });
       // What it left running in the background may hold the streams open; that is let live, and not waited for unless all output is wanted.
       if (onOutput === undefined) child.on("exit", () => setTimeout(letGo, PROCESS_LINGER_MS).unref());
       child.on("close", (code) => {
-        clearTimeout(timer);
+        timer?.[Symbol.dispose]();
         watched[Symbol.dispose]();
         resolve({ exitCode: code ?? undefined, output: output.take(), timedOut, ...(stderr && { stderr: stderr.take() }) });
       });

@@ -2,6 +2,7 @@ import { Session } from "node:inspector/promises";
 import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
 import { KvorumError } from "../base/errors.ts";
 import { type JsonObject, writeJson } from "../base/json.ts";
+import { Timer } from "./dial/index.ts";
 import type { Profiler } from "./outside-ports.ts";
 
 /** This process, seen by V8's own tools. Between two profiles they cost nothing. */
@@ -17,9 +18,9 @@ export class RealProfiler implements Profiler {
       await session.post("Profiler.enable");
       await session.post("Profiler.start");
       await new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, ms);
+        const timer = new Timer(ms, resolve);
         onCancel(() => {
-          clearTimeout(timer);
+          timer[Symbol.dispose]();
           resolve();
         });
       });

@@ -1,6 +1,8 @@
 import http from "node:http";
+import { unescape as percentDecode } from "node:querystring";
 import { withBrackets } from "../base/bare-ipv6.ts";
 import { KvorumError, messageOf } from "../base/errors.ts";
+import { redactUrl } from "../base/redact-url.ts";
 import { markAsHealthCheck } from "./connection-owner.ts";
 import { Deadline } from "./deadline.ts";
 import { codeOf, DialFault, type DialLimits, dialFault, dialUrl, rootOf, tlsFault } from "./dial/index.ts";
@@ -52,11 +54,11 @@ async function exchange(request: WebRequest, url: URL, limits: DialLimits): Prom
   const { identity, skipVerify = false, socketPath } = request;
   const connection = socketPath === undefined ? await dialUrl(url, { identity, skipVerify }, limits) : undefined;
   if (connection !== undefined) markAsHealthCheck(connection.socket);
-  const headers = [...withHost(request.headers, url), ...(connection?.proxy?.headers ?? [])];
+  const headers = [...withBasicAuth(withHost(request.headers, url), url), ...(connection?.proxy?.headers ?? [])];
   return new Promise((resolve, reject) => {
     const sent = http.request({
       method: request.method,
-      path: connection?.proxy === undefined ? url.pathname + url.search : url.href.replace(url.hash, ""),
+      path: connection?.proxy === undefined ? url.pathname + url.search : url.origin + url.pathname + url.search,
       headers: headers.flat(),
       signal: limits.signal,
       insecureHTTPParser: true, // for answers it only means to be lenient: nobody takes part of one for another answer, since there is one a connection
@@ -92,6 +94,13 @@ function withHost(headers: WebRequest["headers"], url: URL): WebRequest["headers
   return headers.some(([name]) => name.toLowerCase() === "host") ? headers : [["Host", url.host], ...headers];
 }
 
+/** Sends the credentials in a URL as basic authentication, unless the request has its own. */
+function withBasicAuth(headers: WebRequest["headers"], { username, password }: URL): WebRequest["headers"] {
+  if (username + password === "" || headers.some(([name]) => name.toLowerCase() === "authorization")) return headers;
+  const credentials = Buffer.from(percentDecode(`${username}:${password}`)).toString("base64");
+  return [...headers, ["Authorization", `Basic ${credentials}`]];
+}
+
 /** A token, by HTTP. */
 const METHOD = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/;
 const CANCELED = "context canceled";
@@ -123,13 +132,13 @@ function isWithin(after: URL, before: URL): boolean {
 /** The URL, or Go's words for what is wrong with it. */
 function parsed(request: WebRequest): URL | string {
   const { url: text } = request;
-  if (text.startsWith(":")) return `parse ${JSON.stringify(text)}: missing protocol scheme`;
+  if (text.startsWith(":")) return `parse ${JSON.stringify(redactUrl(text))}: missing protocol scheme`;
   const scheme = /^([a-zA-Z][a-zA-Z0-9+.-]*):/.exec(text)?.[1]?.toLowerCase() ?? "";
   if (scheme !== "http" && scheme !== "https") return faultOf(request, `unsupported protocol scheme ${JSON.stringify(scheme)}`).message;
   try {
     return new URL(withBrackets(text));
   } catch {
-    return `parse ${JSON.stringify(text)}: invalid URL`;
+    return `parse ${JSON.stringify(redactUrl(text))}: invalid URL`;
   }
 }
 
@@ -148,6 +157,6 @@ function wordsOf(error: unknown, request: WebRequest, url: URL): string {
 
 function faultOf({ method, url, socketPath }: WebRequest, words: string, cause?: unknown): KvorumError {
   const verb = method.charAt(0) + method.slice(1).toLowerCase();
-  const shown = socketPath === undefined ? url : url.replace(/^http:\/\/[^/]*/, `http://${encodeURIComponent(socketPath)}`);
+  const shown = socketPath === undefined ? redactUrl(url) : url.replace(/^http:\/\/[^/]*/, `http://${encodeURIComponent(socketPath)}`);
   return new KvorumError("unavailable", `${verb} ${JSON.stringify(shown)}: ${words}`, { cause });
 }

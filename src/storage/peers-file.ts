@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import { asNodeId } from "../base/ids.ts";
+import { decodeText } from "../base/text-file.ts";
 import { type Files, parseAddress } from "../platform/index.ts";
 import type { Configuration, ServerEntry } from "../raft/index.ts";
 
@@ -37,7 +38,7 @@ export async function readPeersFile(files: Files, folder: string): Promise<Peers
   const content = await files.read(path);
   if (content === undefined) return undefined;
   try {
-    return decodePeers(JSON.parse(content.toString("utf8")));
+    return decodePeers(JSON.parse(decodeText(content, path)));
   } catch (error) {
     throw new KvorumError("config", `Cannot recover from "${path}": ${messageOf(error)}`, { cause: error });
   }

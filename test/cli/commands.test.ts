@@ -81,7 +81,7 @@ describe("the command line", () => {
 describe("agent", () => {
   const refused: readonly (readonly [argv: readonly string[], err: string])[] = [
     [["extra"], "==> Unexpected extra arguments: [extra]\n"],
-    [[], "==> data_dir cannot be empty\n"],
+    [["-bind=127.0.0.1"], "==> data_dir cannot be empty\n"],
     [["-dev", "-hcl", "foo=1"], "==> failed to parse flags-0.hcl: 1 error occurred:\n\t* invalid config key foo\n\n\n"],
     [
       ["-dev", "-hcl", 'acl { enabled = true default_policy = "maybe" }'],

@@ -23,10 +23,14 @@ describe("signals", { timeout: 120_000 }, () => {
   });
 
   it("SIGUSR1 prints an agent's metrics, and opens no debugger (Consul docs, telemetry)", async () => {
-    agent.process.signal("SIGUSR1");
-
-    await until("metrics are printed", async () => /^\[.* UTC\]\[S\] 'consul\.raft\.commitTime': Count: \d+/m.test(agent.process.log()));
-    assert.match(agent.process.log(), /^\[[-0-9]+ [:0-9]+ \+0000 UTC\]\[G\] 'consul\.[^']*runtime\.alloc_bytes': \d+\.\d{3}$/m);
+    // A dump covers only the current interval, which may not have any samples yet.
+    const sample = /^\[.* UTC\]\[S\] 'consul\.[\w.]+': Count: \d+/m;
+    const gauge = /^\[[-0-9]+ [:0-9]+ \+0000 UTC\]\[G\] 'consul\.[^']*runtime\.alloc_bytes': \d+\.\d{3}$/m;
+    const hasPrintedMetrics = (): boolean => {
+      agent.process.signal("SIGUSR1");
+      return [sample, gauge].every((pattern) => pattern.test(agent.process.log()));
+    };
+    await until("metrics are printed", hasPrintedMetrics, 90_000, 500);
     assert.doesNotMatch(agent.process.log(), /Debugger/);
   });
 

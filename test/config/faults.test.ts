@@ -23,8 +23,8 @@ describe("a configuration at fault", () => {
     ['{"ports": 5}', "1 error(s) decoding:\n\n* 'ports' expected a map, got 'float64'"],
     ['{"ports": [{"http": 1}, {"dns": 2}]}', "1 error(s) decoding:\n\n* 'ports' expected a map, got 'slice'"],
     ['{"autopilot": {"min_quorum": -1}}', "1 error(s) decoding:\n\n* cannot parse 'autopilot.min_quorum', -1.000000 overflows uint"],
-    ['{"a": 1,}', "invalid character '}' looking for beginning of object key string"],
-    ["{} x", "invalid character 'x' after top-level value"],
+    ['{"a": 1,}', "invalid character '}' looking for beginning of object key string at line 1, column 9"],
+    ["{} x", "invalid character 'x' after top-level value at line 1, column 4"],
     ["[1]", "json: cannot unmarshal array into Go value of type map[string]interface {}"],
     ["{", "unexpected end of JSON input"],
   ];

@@ -175,6 +175,7 @@ export function configOf(number: number, changes: Partial<RuntimeConfig> = {}): 
     leaveOnTerminate: false,
     skipLeaveOnInterrupt: true,
     pidFile: "",
+    shutdownTimeoutMs: 60_000,
     services: [],
     checks: [],
     watches: [],

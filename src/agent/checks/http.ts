@@ -1,4 +1,5 @@
 import { KvorumError } from "../../base/errors.ts";
+import { redactUrl } from "../../base/redact-url.ts";
 import { NETWORK_CHECK_TIMEOUT_MS } from "../limits.ts";
 import { repeat } from "./schedule.ts";
 import type { CheckDependencies, CheckJob, CheckRunner, Finding } from "./types.ts";
@@ -22,7 +23,7 @@ async function ask({ definition, outputMaxBytes }: CheckJob, { web, identity }: 
     keepBytes: outputMaxBytes,
     signal,
   });
-  const output = `HTTP ${method} ${definition.http}: ${status} ${statusText} Output: ${body.kept.toString("utf8")}`;
+  const output = `HTTP ${method} ${redactUrl(definition.http)}: ${status} ${statusText} Output: ${body.kept.toString("utf8")}`;
   if (status >= 200 && status < 300) return { status: "passing", output };
   return { status: status === 429 ? "warning" : "critical", output };
 }

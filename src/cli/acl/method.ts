@@ -1,10 +1,10 @@
 import { indentJson, isJsonObject, type JsonObject, writeJson } from "../../base/json.ts";
-import { parseJson } from "../../base/json-parse.ts";
+import { parseJsonFile } from "../../base/json-parse.ts";
 import { NAMESPACE_FLAG } from "../api-flags.ts";
 import { asking, refused } from "../asking.ts";
 import type { Command, Terminal } from "../command.ts";
 import type { FlagSpec, Flags } from "../flags.ts";
-import { dataOf } from "../input.ts";
+import { readTextArgument } from "../input.ts";
 import { API, deleteCommand, found, ID_FLAG, type Kind, listCommand, NAME_FLAG, readCommand, writeRow } from "./rows.ts";
 import { metaLines, OUTPUT_FLAGS, textOf } from "./shown.ts";
 
@@ -108,7 +108,7 @@ async function methodBody(flags: Flags, terminal: Terminal, before: JsonObject):
     Description: said("description", "Description"),
     TokenLocality: said("token-locality", "TokenLocality"),
     ...(ttl === "" ? {} : { MaxTokenTTL: ttl }),
-    Config: flags.has("config") ? parseJson((await dataOf(flags.string("config"), terminal)).toString("utf8")) : (before["Config"] ?? {}),
+    Config: flags.has("config") ? parseJsonFile(await readTextArgument(flags.string("config"), terminal)) : (before["Config"] ?? {}),
   };
 }
 

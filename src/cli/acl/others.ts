@@ -2,7 +2,7 @@ import { isJsonObject, writeJson } from "../../base/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import { asking, refused } from "../asking.ts";
 import type { Command } from "../command.ts";
-import { dataOf, secretOf } from "../input.ts";
+import { readTextArgument, secretOf } from "../input.ts";
 import { API } from "./rows.ts";
 import { OUTPUT_FLAGS, printRow } from "./shown.ts";
 import { TOKEN } from "./token.ts";
@@ -62,7 +62,7 @@ export const translateRules: Command = {
       const byToken = flags.bool("token-accessor") || flags.bool("token-secret");
       const answer = byToken
         ? await client.ask("GET", `/v1/acl/rules/translate/${flags.bool("token-secret") ? await accessorOf(given) : given}`)
-        : await client.ask("POST", "/v1/acl/rules/translate", { body: await dataOf(given, terminal) });
+        : await client.ask("POST", "/v1/acl/rules/translate", { body: await readTextArgument(given, terminal) });
       terminal.print(answer.body.toString("utf8"));
       return 0;
 
@@ -91,7 +91,7 @@ export const login: Command = {
       if (flags.string(name) === "") return refused(terminal, `Missing required '-${name}' flag`);
     }
     return asking({ flags, terminal, fault: "Error logging in" }, async (client) => {
-      const bearer = (await dataOf(`@${flags.string("bearer-token-file")}`, terminal)).toString("utf8").trim();
+      const bearer = (await readTextArgument(`@${flags.string("bearer-token-file")}`, terminal)).trim();
       const meta = Object.fromEntries(flags.strings("meta").map((pair) => [pair.split("=")[0] ?? "", pair.slice(pair.indexOf("=") + 1)]));
       const token = await client.json("POST", "/v1/acl/login", { body: writeJson({ AuthMethod: flags.string("method"), BearerToken: bearer, Meta: meta }) });
       const { writePrivate } = await import("./sink.ts");

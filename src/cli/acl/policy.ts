@@ -3,7 +3,7 @@ import { NAMESPACE_FLAG } from "../api-flags.ts";
 import { asking, refused } from "../asking.ts";
 import type { Command } from "../command.ts";
 import type { FlagSpec } from "../flags.ts";
-import { dataOf } from "../input.ts";
+import { readTextArgument } from "../input.ts";
 import { API, deleteCommand, found, ID_FLAG, type Kind, listCommand, NAME_FLAG, readCommand, writeRow } from "./rows.ts";
 import { metaLines, OUTPUT_FLAGS, textOf } from "./shown.ts";
 
@@ -50,7 +50,7 @@ export const policyCreate: Command = {
   async run(flags, terminal) {
     if (flags.string("name") === "") return refused(terminal, "Missing require '-name' flag");
     return asking({ flags, terminal, fault: "Failed to create new policy" }, async (client) => {
-      const rules = (await dataOf(flags.string("rules"), terminal)).toString("utf8");
+      const rules = await readTextArgument(flags.string("rules"), terminal);
       const body = { Name: flags.string("name"), Description: flags.string("description"), Datacenters: [...flags.strings("valid-datacenter")], Rules: rules };
       return writeRow(client, POLICY, { path: POLICY.one, body }, { flags, terminal });
     });
@@ -70,7 +70,7 @@ export const policyUpdate: Command = {
       const path = `${POLICY.one}/${key}`;
       const now = await client.json("GET", path);
       const before: JsonObject = isJsonObject(now) && !flags.bool("no-merge") ? now : {};
-      const rules = flags.has("rules") ? (await dataOf(flags.string("rules"), terminal)).toString("utf8") : textOf(before["Rules"]);
+      const rules = flags.has("rules") ? await readTextArgument(flags.string("rules"), terminal) : textOf(before["Rules"]);
       const where = flags.strings("valid-datacenter");
       const body = {
         Name: flags.string("name") || textOf(isJsonObject(now) ? now["Name"] : ""),

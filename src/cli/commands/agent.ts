@@ -26,6 +26,7 @@ import type { FlagSpec, Flags } from "../flags.ts";
 import { withErrorPriority } from "../journald.ts";
 import { LogOutput } from "../log-output.ts";
 import { ServiceManager } from "../service-manager.ts";
+import { ShutdownDeadline } from "../shutdown-deadline.ts";
 import { StartupSignals } from "../startup-signals.ts";
 
 /** The flags of `agent` as the command line reads them; `validate` and the help take them from here too. */
@@ -60,20 +61,25 @@ async function runAgent(flags: Flags, terminal: Terminal): Promise<number> {
     terminal.error(`==> ${error.message}`);
     return 1;
   }
-  return serve({ config, read, terminal });
+  const deadline = new ShutdownDeadline(config.shutdownTimeoutMs, terminal);
+  const code = await serve({ config, read, terminal, deadline });
+  deadline.finish();
+  return code;
 }
 
 interface Serving {
   readonly config: RuntimeConfig;
   readonly read: (override?: Override) => Promise<RuntimeConfig>;
   readonly terminal: Terminal;
+  readonly deadline: ShutdownDeadline;
 }
 
-async function serve({ config, read, terminal }: Serving): Promise<number> {
+async function serve({ config, read, terminal, deadline }: Serving): Promise<number> {
   terminal.print("==> Starting Kvorum agent...");
   await using scope = new Scope((name, error) => terminal.error(`==> ${name}: ${messageOf(error)}`));
   const log = new LogOutput(terminal, config.log);
   scope.defer(() => log.close());
+  if (config.log.syslog) await log.openSyslog(config.log.syslogFacility);
   const platform = realPlatform(scope, {
     log: { level: config.log.level, json: config.log.json, write: log.write },
     audit: openAuditLog(config.audit, scope, (text) => terminal.error(text)),
@@ -84,7 +90,11 @@ async function serve({ config, read, terminal }: Serving): Promise<number> {
   const manager = new ServiceManager(process.env, (error) =>
     platform.log.logger.warn("Cannot tell systemd how the agent is doing", { error: messageOf(error) }),
   );
-  const signals = new StartupSignals(platform.signals, () => manager.stopping());
+  const onStopping = (): void => {
+    deadline.start();
+    manager.stopping();
+  };
+  const signals = new StartupSignals(platform.signals, onStopping);
   const files = new AgentFiles(terminal.env, platform.log.logger);
   let running: AgentProcess;
   try {
@@ -127,7 +137,7 @@ async function serve({ config, read, terminal }: Serving): Promise<number> {
   if (config.devMode && terminal.env["npm_lifecycle_event"] === "start") terminal.print(suggestions(running.agent.httpAddresses[0] ?? "127.0.0.1:8500"));
   const reason = await running.stopped;
   platform.signals.onSignal(() => undefined); // what is left to do is done in no time, and must not be cut short
-  manager.stopping();
+  onStopping();
   await manager.done;
   return exitCode(reason);
 }

@@ -2,13 +2,13 @@ import { existsSync } from "node:fs";
 import { BadRequestError } from "../../base/errors.ts";
 import { FileError } from "../../base/file-error.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../base/json.ts";
-import { JsonSyntaxError, parseWholeJson } from "../../base/json-parse.ts";
+import { JsonSyntaxError, parseJsonFile } from "../../base/json-parse.ts";
 import { KvClient } from "../../client/index.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import { asking, refused, told, tooMany } from "../asking.ts";
 import { decodeBase64 } from "../base64.ts";
 import type { Command } from "../command.ts";
-import { dataOf } from "../input.ts";
+import { readTextArgument } from "../input.ts";
 
 interface Entry {
   readonly key: string;
@@ -29,11 +29,11 @@ export const kvImport: Command = {
     if (flags.rest.length > 1) return refused(terminal, `Error! ${tooMany(flags, "1")}`);
     let entries: readonly Entry[];
     try {
-      entries = readEntries((await dataOf(argument, terminal)).toString("utf8"));
+      entries = readEntries(await readTextArgument(argument, terminal));
     } catch (error) {
       if (error instanceof FileError) return refused(terminal, `Error! Failed to read file: ${error.message}`);
       if (error instanceof JsonSyntaxError) {
-        terminal.error(`Cannot unmarshal data: ${error.message.replace(/^(unexpected )?EOF$/, "unexpected end of JSON input")}`);
+        terminal.error(`Cannot unmarshal data: ${error.message}`);
         if (existsSync(argument)) terminal.error(`DATA is the JSON itself. To read the file, write @${argument}`);
         return 1;
       }
@@ -59,7 +59,7 @@ export const kvImport: Command = {
 
 /** Reads what an export printed. Throws `JsonSyntaxError` or `BadRequestError`. */
 function readEntries(text: string): readonly Entry[] {
-  const list = parseWholeJson(text);
+  const list = parseJsonFile(text);
   if (list === null) return [];
   if (!isJsonArray(list)) throw new BadRequestError("json: cannot unmarshal object into Go value of type []*impexp.Entry");
   return list.map((item) => {

@@ -6,7 +6,7 @@ import { asking, refused, tooMany } from "../asking.ts";
 import { decodeBase64 } from "../base64.ts";
 import type { Command, Terminal } from "../command.ts";
 import type { Flags } from "../flags.ts";
-import { dataOf } from "../input.ts";
+import { readBytesArgument } from "../input.ts";
 
 export const kvPut: Command = {
   usage: "kv put [options] KEY [DATA]",
@@ -54,7 +54,7 @@ With -cas the key is written only if its ModifyIndex is still the one given:
 };
 
 async function bytesOf(data: string, flags: Flags, terminal: Terminal): Promise<Buffer> {
-  const bytes = await dataOf(data, terminal);
+  const bytes = await readBytesArgument(data, terminal);
   return flags.bool("base64") ? decodeBase64(bytes.toString("latin1")) : bytes;
 }
 

@@ -1,6 +1,7 @@
 import { aborted } from "../../base/aborted.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { type Client, type Holder, KeptSession, KvClient, Mutex, pause, Semaphore } from "../../client/index.ts";
+import { createTimeoutSignal } from "../../platform/index.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import { asking, refused } from "../asking.ts";
 import { type Child, type ChildEnd, startChild } from "../child.ts";
@@ -90,7 +91,7 @@ class LockRun {
 
   async #acquire(holder: Holder): Promise<boolean> {
     const timeout = this.#flags.big("timeout") ?? this.#flags.big("try") ?? 0n;
-    const signals = timeout === 0n ? [this.#stop.signal] : [this.#stop.signal, AbortSignal.timeout(Number(timeout / NS_PER_MS))];
+    const signals = timeout === 0n ? [this.#stop.signal] : [this.#stop.signal, createTimeoutSignal(Number(timeout / NS_PER_MS))];
     const signal = AbortSignal.any(signals);
     try {
       return await holder.acquire(signal);

@@ -22,7 +22,7 @@ const OWN: readonly FlagSpec[] = [
 
 export const register: Command = {
   usage: "services register [options] [FILE...]",
-  help: `Registers services with an agent: those defined in configuration files (HCL or JSON), or one described by flags. They stay registered
+  help: `Registers services with an agent: those defined in configuration files (HCL or JSON; - is standard input), or one described by flags. They stay registered
 until "kvorum services deregister".
 
     $ kvorum services register web.json`,

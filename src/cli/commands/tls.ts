@@ -5,6 +5,7 @@ import { createAgentAuthority, issueAgentCertificate, type Usage } from "../../c
 import { realClock } from "../../platform/index.ts";
 import type { Command, Terminal } from "../command.ts";
 import type { Flags } from "../flags.ts";
+import { readText } from "../input.ts";
 
 const AUTHORITY_DAYS = 5 * 365;
 const CERTIFICATE_DAYS = 365;
@@ -72,7 +73,7 @@ export const certCreate: Command = {
     const [caFile, caKeyFile] = [flags.string("ca", `${domain}-agent-ca.pem`), flags.string("key", `${domain}-agent-ca-key.pem`)];
     if (kind === "server") terminal.error(WARNING);
     try {
-      const authority = { certificate: await text(caFile), key: await text(caKeyFile) };
+      const authority = { certificate: await readText(caFile), key: await readText(caKeyFile) };
       terminal.print(`==> Using ${caFile} and ${caKeyFile}`);
       const { certificate, key } = await issueAgentCertificate(authority, {
         commonName: `${kind}.${place}`,
@@ -101,14 +102,6 @@ async function freeName(prefix: string): Promise<string> {
   for (let number = 0; ; number++) {
     const name = `${prefix}-${number}`;
     if (!(await isThere(`${name}.pem`)) && !(await isThere(`${name}-key.pem`))) return name;
-  }
-}
-
-async function text(file: string): Promise<string> {
-  try {
-    return await readFile(file, "utf8");
-  } catch (error) {
-    throw fileError(error, "open", file);
   }
 }
 

@@ -2,6 +2,7 @@ import { FileError } from "../../base/file-error.ts";
 import { Client, variable } from "../../client/index.ts";
 import { CLIENT_FLAGS, clientOf } from "../api-flags.ts";
 import type { Terminal } from "../command.ts";
+import { withEscapedOutput } from "../escape.ts";
 import { FlagError, Flags, HelpRequest, type ParsedFlags } from "../flags.ts";
 import { wrapped } from "../usage.ts";
 import { EngineApi, EngineRefusal, HTTP_ROOT } from "./engine-api.ts";
@@ -26,6 +27,8 @@ export interface DockerCommand {
   readonly most?: number;
   /** The arguments are a program with flags of its own: ours stand before them. */
   readonly runsProgram?: boolean;
+  /** Control characters in the output are not escaped. */
+  readonly hasRawOutput?: boolean;
   readonly run: (call: DockerCall) => Promise<number>;
 }
 
@@ -43,7 +46,8 @@ const AGENT: readonly DockerFlag[] = [
 /** Docker's exit code for a command line that it cannot read. */
 const BAD_FLAGS = 125;
 
-export async function runDockerCommand(command: DockerCommand, args: readonly string[], terminal: Terminal): Promise<number> {
+export async function runDockerCommand(command: DockerCommand, args: readonly string[], rawTerminal: Terminal): Promise<number> {
+  const terminal = command.hasRawOutput === true ? rawTerminal : withEscapedOutput(rawTerminal);
   const name = nameOf(command);
   let parsed: ParsedFlags;
   try {
@@ -71,6 +75,10 @@ export async function runDockerCommand(command: DockerCommand, args: readonly st
     if (error instanceof FlagError) {
       terminal.error(`${error.message}\nSee 'kvorum ${name} --help'.`);
       return BAD_FLAGS;
+    }
+    if (error instanceof Error && "code" in error && error.code === "ECONNRESET") {
+      terminal.error("Error: the connection to the agent was closed before the response ended");
+      return 1;
     }
     if (!(error instanceof EngineRefusal || error instanceof FileError)) throw error;
     terminal.error(error instanceof FileError ? error.message : error.shown);

@@ -1,6 +1,7 @@
 import type { JsonObject } from "../../base/json.ts";
 import { pause } from "../../client/index.ts";
 import type { Terminal } from "../command.ts";
+import { escapeLine } from "../escape.ts";
 import type { EngineApi } from "./engine-api.ts";
 import { at, numberIn, objectIn, textIn } from "./json.ts";
 import { updateEnd } from "./outcome.ts";
@@ -21,7 +22,7 @@ export async function awaitService(api: EngineApi, id: string, terminal: Termina
   const tell = (what: string, text: string): void => {
     if (told.get(what) === text) return;
     told.set(what, text);
-    terminal.print(`${what}: ${text}`);
+    terminal.print(escapeLine(`${what}: ${text}`));
   };
   const { realClock } = await import("../../platform/index.ts"); // most commands never wait
   let since: number | undefined;

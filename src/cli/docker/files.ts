@@ -1,7 +1,7 @@
 import { BadRequestError } from "../../base/errors.ts";
 import { FileError } from "../../base/file-error.ts";
 import type { JsonObject } from "../../base/json.ts";
-import { readText } from "../input.ts";
+import { readBytes } from "../input.ts";
 import type { DockerCommand } from "./command.ts";
 import { filtersIn, LIST_FLAGS, printList } from "./format.ts";
 import { objectIn, textIn } from "./json.ts";
@@ -51,7 +51,7 @@ function createCommand(kind: "secret" | "config"): DockerCommand {
 
 async function contentOf(file: string, isSecret: boolean): Promise<Buffer> {
   try {
-    return await readText(file);
+    return await readBytes(file);
   } catch (error) {
     if (error instanceof FileError && isSecret)
       throw new BadRequestError(`Error reading content from ${JSON.stringify(file)}: ${error.message}`, { cause: error });

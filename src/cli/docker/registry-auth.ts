@@ -1,10 +1,10 @@
 import { spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { BadRequestError } from "../../base/errors.ts";
-import { FileError } from "../../base/file-error.ts";
 import { isJsonObject, type JsonObject, writeJson } from "../../base/json.ts";
-import { JsonSyntaxError, parseWholeJson } from "../../base/json-parse.ts";
+import { JsonSyntaxError, parseJsonFile, parseWholeJson } from "../../base/json-parse.ts";
 import type { Environment } from "../../client/index.ts";
 import { readText } from "../input.ts";
 import type { DockerCall } from "./command.ts";
@@ -47,11 +47,11 @@ function registryOf(image: string): string {
 }
 
 async function configIn(file: string): Promise<JsonObject> {
+  if (!existsSync(file)) return {};
   try {
-    const config = parseWholeJson((await readText(file)).toString("utf8"));
+    const config = parseJsonFile(await readText(file));
     return isJsonObject(config) ? config : {};
   } catch (error) {
-    if (error instanceof FileError) return {}; // nobody has logged in here
     if (error instanceof JsonSyntaxError) throw new BadRequestError(`Cannot read ${file}: ${error.message}`, { cause: error });
     throw error;
   }
@@ -76,9 +76,14 @@ function hostOf(address: string): string {
 
 /** `undefined`: it has none. docker-credential-helpers, protocol: the registry goes in, JSON comes out. */
 function loginOfHelper(program: string, registry: string, env: Environment): JsonObject | undefined {
-  const { error, status, stdout } = spawnSync(program, ["get"], { input: registry, env: { ...env }, encoding: "utf8", timeout: HELPER_TIMEOUT_MS });
+  const { error, status, stdout, stderr } = spawnSync(program, ["get"], { input: registry, env: { ...env }, encoding: "utf8", timeout: HELPER_TIMEOUT_MS });
   if (error !== undefined) throw new BadRequestError(`Cannot ask ${program} for the login at ${registry}: ${error.message}`, { cause: error });
-  const said = status === 0 ? parseWholeJson(stdout) : undefined;
+  if (status !== 0) {
+    // The protocol reports a missing login only by this text. Anything else is a real failure.
+    if (stdout.includes("credentials not found")) return undefined;
+    throw new BadRequestError(`${program} failed for ${registry}: ${`${stdout} ${stderr}`.trim() || `exit status ${status}`}`);
+  }
+  const said = parseWholeJson(stdout);
   if (!isJsonObject(said)) return undefined;
   const [username, secret] = [textIn(said, "Username"), textIn(said, "Secret")];
   return username === TOKEN_USER ? { identitytoken: secret } : { username, password: secret };

@@ -20,6 +20,7 @@ export const serviceLogs: DockerCommand = {
     { name: "tail", short: "n", kind: "string", help: "Number of lines to show from the end of the logs" },
     { name: "timestamps", short: "t", kind: "bool", help: "Show timestamps" },
   ],
+  hasRawOutput: true,
   least: 1,
   most: 1,
   async run(call) {

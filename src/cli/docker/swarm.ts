@@ -3,7 +3,7 @@ import { BadRequestError } from "../../base/errors.ts";
 import type { JsonObject } from "../../base/json.ts";
 import { pause, TransportError } from "../../client/index.ts";
 import type { Flags } from "../flags.ts";
-import { secretOf } from "../input.ts";
+import { readStdinText, secretOf } from "../input.ts";
 import type { DockerCall, DockerCommand } from "./command.ts";
 import { type EngineApi, type EngineQuestion, EngineRefusal } from "./engine-api.ts";
 import type { DockerFlag } from "./flags.ts";
@@ -207,7 +207,7 @@ export const swarmUnlock: DockerCommand = {
     if (state === "inactive") throw new BadRequestError("Error: This node is not part of a swarm");
     if (state !== "locked") throw new BadRequestError("Error: swarm is not locked");
     terminal.write("Please enter unlock key: ");
-    const key = (await terminal.input()).toString("utf8").split("\n")[0] ?? "";
+    const key = (await readStdinText(terminal)).split("\n")[0] ?? "";
     terminal.print("");
     await moved(call, "/swarm/unlock", { body: { UnlockKey: key.trim() } });
     return 0;

@@ -1,4 +1,5 @@
 import { isJsonObject, type JsonObject, type JsonValue } from "../../base/json.ts";
+import { escapeLine } from "../escape.ts";
 import type { DockerCommand } from "./command.ts";
 import { listIn, numberIn, textIn } from "./json.ts";
 
@@ -26,7 +27,7 @@ export const why: DockerCommand = {
     const about = port === undefined ? { name, ...(kind === "" ? {} : { kind }) } : { name: service, port };
     const told = await api.object("/swarm/why", { query: about });
     if (flags.string("format") === "json") terminal.print(JSON.stringify(told, undefined, 2));
-    else for (const line of lines(told)) terminal.print(line);
+    else for (const line of lines(told)) terminal.print(escapeLine(line));
     return 0;
   },
 };

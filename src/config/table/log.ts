@@ -17,8 +17,8 @@ export const LOG = {
     flag: "log-rotate-max-files",
     shown: "Logging.LogRotateMaxFiles",
   }),
-  syslog: bool("enable_syslog", "Sends the log to syslog as well.", { flag: "syslog", shown: "Logging.EnableSyslog", effect: "none" }),
-  syslogFacility: text("syslog_facility", "", { default: "LOCAL0", shown: "Logging.SyslogFacility", effect: "none" }),
+  syslog: bool("enable_syslog", "Also sends the log to syslog, through `/dev/log`. Linux only.", { flag: "syslog", shown: "Logging.EnableSyslog" }),
+  syslogFacility: text("syslog_facility", "Facility of the messages sent to syslog.", { default: "LOCAL0", shown: "Logging.SyslogFacility" }),
 };
 
 export const TELEMETRY = {

@@ -26,6 +26,11 @@ export const GENERAL = {
     reloads: true,
   }),
   pidFile: text("pid_file", "File to write the process id to.", { flag: "pid-file", shown: "PidFile" }),
+  shutdownTimeoutMs: duration("shutdown_timeout", "Time that the agent has to stop after a signal. Then it exits with status 1, whatever it is waiting for.", {
+    default: "60s",
+    zero: "60s",
+    own: true,
+  }),
   sessionTtlMinMs: duration("session_ttl_min", "Shortest TTL of a session.", { zero: "10s", shown: "SessionTTLMin" }),
   defaultQueryTimeMs: duration("default_query_time", "How long a blocking query waits if it does not say.", {
     default: "300s",

@@ -1,3 +1,4 @@
+import { decodeText } from "../../base/text-file.ts";
 import type { Files } from "../../platform/index.ts";
 
 /** Consul docs, reset of the ACL system: this file in the data directory of the leader names the index with which bootstrapping is allowed once more. */
@@ -5,7 +6,7 @@ export function resetFile(files: Files, folder: string): { read(): Promise<numbe
   const path = `${folder}/acl-bootstrap-reset`;
   return {
     async read() {
-      const text = (await files.read(path))?.toString("utf8").trim() ?? "";
+      const text = decodeText((await files.read(path)) ?? Buffer.alloc(0), path).trim();
       return /^\d+$/.test(text) ? Number(text) : undefined;
     },
     remove: () => files.remove(path),

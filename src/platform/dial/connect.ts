@@ -1,6 +1,7 @@
 import { connect, isIPv6, type Socket, type SocketConstructorOpts, type TcpSocketConnectOpts } from "node:net";
 import { CONNECT_FALLBACK_MS, CONNECT_SHARE_MIN_MS } from "./limits.ts";
 import { systemNames } from "./names/look-up.ts";
+import { Timer } from "./timer.ts";
 
 export interface ConnectOptions {
   /** For the whole: looking the name up, and every address. */
@@ -31,7 +32,7 @@ export async function connectTo(host: string, port: number, { timeoutMs, signal,
   const deadline = performance.now() + timeoutMs;
   const end = new AbortController();
   const giveUp = (): void => end.abort(signal?.reason);
-  const timer = setTimeout(() => end.abort(new ConnectTimeout(host, port, timeoutMs)), timeoutMs);
+  const timer = new Timer(timeoutMs, () => end.abort(new ConnectTimeout(host, port, timeoutMs)));
   signal?.addEventListener("abort", giveUp, { once: true });
   if (signal?.aborted === true) giveUp();
   try {
@@ -39,7 +40,7 @@ export async function connectTo(host: string, port: number, { timeoutMs, signal,
   } catch (error) {
     throw signal?.aborted === true ? signal.reason : error;
   } finally {
-    clearTimeout(timer);
+    timer[Symbol.dispose]();
     signal?.removeEventListener("abort", giveUp);
   }
 }
@@ -72,10 +73,10 @@ export function connectToAny(addresses: readonly string[], port: number, attempt
       second ??= inTurn(others, port, racing).then(won);
       return second;
     };
-    const timer = setTimeout(() => void tryOthers().catch(() => undefined), CONNECT_FALLBACK_MS); // its failure counts when the first has failed too
+    const timer = new Timer(CONNECT_FALLBACK_MS, () => void tryOthers().catch(() => undefined)); // its failure counts when the first has failed too
     inTurn(preferred, port, racing)
       .then(won, (fault: unknown) => tryOthers().catch(() => reject(fault)))
-      .finally(() => clearTimeout(timer))
+      .finally(() => timer[Symbol.dispose]())
       .catch(reject);
   });
 }
@@ -99,7 +100,7 @@ function toOne(host: string, port: number, ms: number, { signal, socket: options
   return new Promise((resolve, reject) => {
     const socket = connect({ ...options, host, port });
     const settle = (): void => {
-      clearTimeout(timer);
+      timer[Symbol.dispose]();
       signal.removeEventListener("abort", stop);
       socket.off("connect", connected).off("error", failed);
     };
@@ -114,7 +115,7 @@ function toOne(host: string, port: number, ms: number, { signal, socket: options
       resolve(socket);
     };
     const stop = (): void => failed(signal.reason ?? new Error("given up"));
-    const timer = setTimeout(() => failed(new ConnectTimeout(host, port, ms)), ms);
+    const timer = new Timer(ms, () => failed(new ConnectTimeout(host, port, ms)));
     socket.once("connect", connected).once("error", failed);
     signal.addEventListener("abort", stop, { once: true });
     if (signal.aborted) stop();

@@ -7,5 +7,6 @@ export { codeOf, dialFault, handshakeFault, rootOf, tlsFault } from "./go-faults
 export { systemNames } from "./names/look-up.ts";
 export { proxyCredentials, proxyFor } from "./proxy.ts";
 export { DialFault, type DialLimits, type TlsDialTarget } from "./target.ts";
+export { createTimeoutSignal, Timer } from "./timer.ts";
 export type { TlsIdentity } from "./tls-identity.ts";
 export { anyStrength } from "./trust.ts";

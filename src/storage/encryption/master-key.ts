@@ -1,5 +1,6 @@
 import { createSecretKey, type KeyObject } from "node:crypto";
 import { KvorumError } from "../../base/errors.ts";
+import { decodeAsciiText } from "../../base/text-file.ts";
 import type { Files } from "../../platform/index.ts";
 
 /** The key that an operator holds. It encrypts data keys and nothing else. */
@@ -22,9 +23,7 @@ export async function readMasterKeys(files: Pick<Files, "read">, path: string): 
   const content = await files.read(path);
   if (content === undefined) throw new KvorumError("config", `Cannot read data_key_file "${path}": there is no such file`);
   const keys: MasterKey[] = [];
-  for (const [at, line] of content
-    .toString("utf8")
-    .replace(/^\ufeff/, "")
+  for (const [at, line] of decodeAsciiText(content, path)
     .split(/\r\n|\r|\n/)
     .entries()) {
     const text = line.trim();

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { BadRequestError } from "../../../base/errors.ts";
 import type { JsonObject, JsonValue } from "../../../base/json.ts";
-import { readText } from "../../input.ts";
+import { readBytes } from "../../input.ts";
 import type { DockerCall } from "../command.ts";
 import { EngineRefusal } from "../engine-api.ts";
 import { at, numberIn, objectIn, textIn } from "../json.ts";
@@ -115,7 +115,7 @@ async function fileOf({ call, stack, name }: Deployment, { section, key, named, 
   const own = environment === undefined ? content : call.terminal.env[environment];
   if (file === undefined && own === undefined && driver === undefined)
     throw composeFault(stack.placeOf(section, key), environment === undefined ? "needs a file, or external: true" : `the variable ${environment} is not set`);
-  const data = file === undefined ? Buffer.from(own ?? "") : await readText(resolve(stack.folder, file));
+  const data = file === undefined ? Buffer.from(own ?? "") : await readBytes(resolve(stack.folder, file));
   return {
     Name: named,
     Labels: stackLabels(name, about.labels),

@@ -1,4 +1,4 @@
-import { type Document, isAlias, isMap, isScalar, isSeq, LineCounter, type ParsedNode, parseDocument, Scalar, type YAMLMap } from "yaml";
+import { type Alias, type Document, isAlias, isMap, isScalar, isSeq, LineCounter, type ParsedNode, parseDocument, Scalar, visit, type YAMLMap } from "yaml";
 import type { Environment } from "../../../client/index.ts";
 import { MAX_VALUES } from "./limits.ts";
 import { composeFault, type Place, type Value } from "./values.ts";
@@ -19,7 +19,7 @@ export function readDocument(file: string, text: string, env: Environment): Valu
 
 function read(file: string, text: string, env: Environment): Value {
   const lines = new LineCounter();
-  const document = parseDocument(text.replace(/^\ufeff/, ""), { schema: "failsafe", lineCounter: lines, prettyErrors: false, uniqueKeys: false });
+  const document = parseDocument(text, { schema: "failsafe", lineCounter: lines, prettyErrors: false, uniqueKeys: false });
   const [fault] = document.errors;
   if (fault?.message.includes("call stack") === true) throw new RangeError(fault.message);
   if (fault !== undefined) throw composeFault({ file, line: lines.linePos(fault.pos[0]).line, path: "" }, fault.message);
@@ -28,7 +28,7 @@ function read(file: string, text: string, env: Environment): Value {
 
 class Reading {
   readonly #file: string;
-  readonly #document: Document;
+  readonly #aliasTargets = new Map<Alias, unknown>();
   readonly #lines: LineCounter;
   readonly #env: Environment;
   /** References can make much out of little. */
@@ -36,7 +36,14 @@ class Reading {
 
   constructor(file: string, document: Document, lines: LineCounter, env: Environment) {
     this.#file = file;
-    this.#document = document;
+    // Alias.resolve walks the whole document on every call, so resolve all aliases in one pass.
+    const anchors = new Map<string, unknown>();
+    visit(document, {
+      Node: (_key, node) => {
+        if (isAlias(node)) this.#aliasTargets.set(node, anchors.get(node.source));
+        else if (node.anchor !== undefined) anchors.set(node.anchor, node);
+      },
+    });
     this.#lines = lines;
     this.#env = env;
   }
@@ -44,7 +51,7 @@ class Reading {
   value(node: unknown, path: string, line = 1): Value {
     const at = this.#place(node, path, line);
     if (--this.#left < 0) throw composeFault(at, `the file has more than ${MAX_VALUES} values`);
-    if (isAlias(node)) return this.value(node.resolve(this.#document), path, at.line);
+    if (isAlias(node)) return this.value(this.#aliasTargets.get(node), path, at.line);
     if (isMap(node)) return { at, kind: "map", entries: this.#entries(node, at) };
     if (isSeq(node)) return { at, kind: "list", items: node.items.map((item, index) => this.value(item, `${path}.${index}`, at.line)) };
     if (!isScalar(node) || (node.type === Scalar.PLAIN && EMPTY.has(String(node.value)))) return { at, kind: "empty" };

@@ -2,7 +2,7 @@ import { dirname, resolve } from "node:path";
 import { unreachable } from "../../../base/assert.ts";
 import type { Environment } from "../../../client/index.ts";
 import type { Terminal } from "../../command.ts";
-import { readText } from "../../input.ts";
+import { readStdinText, readText } from "../../input.ts";
 import { environmentOf } from "../spec/environment.ts";
 import { readDocument } from "./document.ts";
 import { overlaid } from "./merge.ts";
@@ -34,8 +34,8 @@ export async function loadStack(files: readonly string[], terminal: Terminal): P
   const values: Value[] = [];
   let compose: Compose = {};
   for (const file of files) {
-    const text = file === "-" ? await terminal.input() : await readText(file);
-    const value = readDocument(file === "-" ? "standard input" : file, text.toString("utf8"), terminal.env);
+    const text = file === "-" ? await readStdinText(terminal) : await readText(file);
+    const value = readDocument(file === "-" ? "standard input" : file, text, terminal.env);
     if (value.kind !== "map") throw composeFault(value.at, "a compose file is a mapping with services in it");
     values.push(value);
     const read = composeFile(value);

@@ -25,8 +25,8 @@ function withValue(text: string, env: Environment): string {
 }
 
 async function linesOf(file: string, env: Environment): Promise<readonly string[]> {
-  const text = (await readText(file)).toString("utf8").replace(/^\ufeff/, "");
-  return text.split(/\r?\n/).flatMap((line) => {
+  const text = await readText(file);
+  return text.split("\n").flatMap((line) => {
     const begun = line.trimStart();
     if (begun === "" || begun.startsWith("#")) return [];
     const name = begun.split("=")[0] ?? "";

@@ -1,0 +1,33 @@
+import { formatDurationMs } from "../base/duration.ts";
+import { Timer } from "../platform/index.ts";
+import type { Terminal } from "./command.ts";
+
+/** Time to flush output after an orderly stop, before open connections are abandoned. */
+const LINGER_MS = 2_000;
+
+/**
+ * Ends the agent's process if stopping takes too long, whatever it is waiting for. The timers do
+ * not keep the process alive. Acknowledged writes are already on disk, so exiting is safe.
+ */
+export class ShutdownDeadline {
+  readonly #timeoutMs: number;
+  readonly #terminal: Terminal;
+
+  constructor(timeoutMs: number, terminal: Terminal) {
+    this.#timeoutMs = timeoutMs;
+    this.#terminal = terminal;
+  }
+
+  /** Call it when the agent begins to stop. Later calls do not extend the deadline. */
+  start(): void {
+    new Timer(this.#timeoutMs, () => {
+      this.#terminal.error(`==> The agent did not stop within ${formatDurationMs(this.#timeoutMs)} (shutdown_timeout); exiting`);
+      process.exit(1);
+    }).unref();
+  }
+
+  /** Call it when the agent has stopped, so that a peer that never closes cannot delay the exit. */
+  finish(): void {
+    new Timer(LINGER_MS, () => process.exit()).unref();
+  }
+}

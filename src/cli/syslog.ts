@@ -1,0 +1,40 @@
+import { KvorumError } from "../base/errors.ts";
+import { type LogLevel, openUnixDatagramSocket, type UnixDatagramSocket } from "../platform/index.ts";
+import { PRIORITIES } from "./journald.ts";
+
+/** Facility codes of RFC 5424, by the names that `syslog_facility` accepts. */
+const FACILITIES = new Map([
+  ..."KERN USER MAIL DAEMON AUTH SYSLOG LPR NEWS UUCP CRON AUTHPRIV FTP".split(" ").map((name, code) => [name, code] as const),
+  ...Array.from({ length: 8 }, (_, number) => [`LOCAL${number}`, 16 + number] as const),
+]);
+
+/** Writes log lines to the local syslog daemon. Lines are dropped while it is absent or slow. */
+export class Syslog implements Disposable {
+  readonly #socket: UnixDatagramSocket;
+  readonly #facility: number;
+  readonly #onError: (message: string) => void;
+  #isFailing = false;
+
+  private constructor(socket: UnixDatagramSocket, facility: number, onError: (message: string) => void) {
+    this.#socket = socket;
+    this.#facility = facility;
+    this.#onError = onError;
+  }
+
+  /** `onError` is called once per outage. Rejects with `config` or `unavailable`. */
+  static async open(facilityName: string, onError: (message: string) => void, path = "/dev/log"): Promise<Syslog> {
+    const facility = FACILITIES.get(facilityName.toUpperCase());
+    if (facility === undefined) throw new KvorumError("config", `syslog_facility must be one of ${[...FACILITIES.keys()].join(", ")}`);
+    return new Syslog(await openUnixDatagramSocket(path), facility, (reason) => onError(`${path}: ${reason}`));
+  }
+
+  write(text: string, level: LogLevel): void {
+    const error = this.#socket.send(Buffer.from(`<${this.#facility * 8 + PRIORITIES[level]}>kvorum[${process.pid}]: ${text.trimEnd()}`));
+    if (error !== undefined && !this.#isFailing) this.#onError(error);
+    this.#isFailing = error !== undefined;
+  }
+
+  [Symbol.dispose](): void {
+    this.#socket[Symbol.dispose]();
+  }
+}

@@ -10,6 +10,7 @@ import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
+import { EXTERNAL_PACKAGES } from "./external-packages.mjs";
 import { noticesOf } from "./notices.mjs";
 import { putFile } from "./put-file.mjs";
 import { entryOf, HEAD, partName, scriptOf } from "./scripts.mjs";
@@ -29,8 +30,7 @@ const OTHERS = ["types", "kvorum.1", "ui"];
 /** Tells npm what in dist/ is not for the package. */
 const IGNORE = ".npmignore";
 
-const { dependencies, optionalDependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
-const packages = Object.keys({ ...dependencies, ...optionalDependencies });
+const packages = EXTERNAL_PACKAGES;
 const { outputFiles, metafile } = await build({
   absWorkingDir: root,
   entryPoints: ENTRIES,

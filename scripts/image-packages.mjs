@@ -3,6 +3,7 @@
 import { cpSync, existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { EXTERNAL_PACKAGES } from "./external-packages.mjs";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const [target] = process.argv.slice(2);
@@ -14,8 +15,7 @@ const usesGlibc = process.report.getReport().header.glibcVersionRuntime !== unde
 
 const { packages } = JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8"));
 const needed = new Set();
-const { dependencies: own, optionalDependencies: ownOptional } = packages[""];
-for (const name of Object.keys({ ...own, ...ownOptional })) need(name, "");
+for (const name of EXTERNAL_PACKAGES) need(name, "");
 for (const path of [...needed].sort()) cpSync(join(root, path), join(target, path), { recursive: true, filter: isUsed });
 
 /** Takes in the package of this name that the one at `from` finds, and what that needs. Those for other systems are not installed. */

@@ -6,7 +6,7 @@ import { pathToFileURL } from "node:url";
 import { build } from "esbuild";
 
 /** Packages with native parts, and such as look for files of their own. */
-const EXTERNAL = ["classic-level", "koffi", "msgpackr-extract", "esbuild", "playwright-core", "axe-core", "typescript"];
+const EXTERNAL = ["level", "koffi", "msgpackr-extract", "esbuild", "playwright-core", "axe-core", "typescript"];
 
 export async function buildTests(root, files, folder) {
   await build({

@@ -1,4 +1,4 @@
-import type { ClassicLevel } from "classic-level";
+import type { Level } from "level";
 import type { KvorumError } from "../base/errors.ts";
 import type { Logger } from "../platform/index.ts";
 import type { SnapshotMeta } from "../raft/index.ts";
@@ -12,7 +12,7 @@ export interface RecordCipher {
   open(place: string, bytes: Buffer): Buffer | undefined;
 }
 
-export type LogDatabase = ClassicLevel<Buffer, Buffer>;
+export type LogDatabase = Level<Buffer, Buffer>;
 
 export interface LevelLogOptions {
   readonly database: LogDatabase;

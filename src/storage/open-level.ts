@@ -108,13 +108,13 @@ async function rescue(condition: LevelCondition, raftFolder: string): Promise<st
 }
 
 /** Loads the native module on demand, so that a dev agent starts sooner. */
-export function loadLevelDb(): Promise<typeof import("classic-level")> {
-  return import("classic-level");
+export function loadLevelDb(): Promise<typeof import("level")> {
+  return import("level");
 }
 
 async function openDatabase(folder: string, condition: LevelCondition): Promise<LogDatabase> {
-  const { ClassicLevel } = await loadLevelDb();
-  const database = new ClassicLevel<Buffer, Buffer>(folder, {
+  const { Level } = await loadLevelDb();
+  const database = new Level<Buffer, Buffer>(folder, {
     keyEncoding: "buffer",
     valueEncoding: "buffer",
     createIfMissing: condition.isNew,

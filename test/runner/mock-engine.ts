@@ -5,6 +5,8 @@ import { parseJson } from "../../src/base/json-parse.ts";
 
 interface Container {
   readonly labels: JsonObject;
+  /** The labels come from its image, as after `docker commit`. */
+  readonly inheritsLabels?: boolean;
   state: "created" | "running" | "exited";
   exitCode: number;
 }
@@ -108,7 +110,7 @@ export class MockEngine implements AsyncDisposable {
     const matches = (labels: JsonObject): boolean =>
       label.map((filter) => filter.split("=")).every(([key = "", value]) => key in labels && (value === undefined || labels[key] === value));
     const found = [...this.containers].filter(([, { labels }]) => matches(labels));
-    return found.map(([name, { labels, state }]) => ({ Id: name, Names: [`/${name}`], Labels: labels, State: state }));
+    return found.map(([name, { labels, state }]) => ({ Id: name, ImageID: name, Names: [`/${name}`], Labels: labels, State: state }));
   }
 
   #gathered(action: string): Promise<void> {
@@ -124,6 +126,8 @@ export class MockEngine implements AsyncDisposable {
     const [, kind, given = "", action = ""] = pathname.split("/");
     if (kind === "networks") return [200, given === "" ? this.networks : this.networks.find(({ Name }) => Name === given)];
     if (kind === "plugins") return [200, this.plugins];
+    const committed = kind === "images" ? this.containers.get(given) : undefined;
+    if (committed?.inheritsLabels === true) return [200, { Config: { Labels: committed.labels } }];
     if (kind === "images") return [this.hasImage ? 200 : 404, {}];
     if (kind !== "containers") return [200, {}];
     const name = searchParams.get("name") ?? given;

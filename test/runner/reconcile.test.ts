@@ -62,7 +62,8 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
     const assigned = await run(servers);
     const leftover = task({ Image: "a" });
     engine.containers.set(taskName(leftover), { labels: taskLabels(leftover), state: "running", exitCode: 0 });
-    engine.containers.set("from-commit", { labels: taskLabels(leftover), state: "running", exitCode: 0 });
+    engine.containers.set("renamed", { labels: taskLabels(leftover), state: "running", exitCode: 0 });
+    engine.containers.set("from-commit", { labels: taskLabels(leftover), inheritsLabels: true, state: "running", exitCode: 0 });
     await clock.skipUntil("the leftover is removed", () => !engine.containers.has(taskName(leftover)));
     await clock.skip(RECONCILE_INTERVAL_MS);
     assert.deepEqual([...engine.containers.keys()], [taskName(assigned), "from-commit"]);

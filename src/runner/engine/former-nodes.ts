@@ -6,7 +6,8 @@ import { isSwarmId } from "../../model/index.ts";
 import type { Files, Logger, PrivateFiles } from "../../platform/index.ts";
 import { isPassing } from "../fault.ts";
 import { LABEL_NODE_ID } from "../names.ts";
-import { isSandbox, objectIn, taskIdOf } from "./inspected.ts";
+import { isSandbox, objectIn } from "./inspected.ts";
+import { findTaskId } from "./ownership.ts";
 
 export interface FormerNodesOptions {
   readonly engine: Engine;
@@ -58,19 +59,21 @@ export class FormerNodes {
     const filters = encodeURIComponent(JSON.stringify({ label: [LABEL_NODE_ID] }));
     const listed = await engine.list({ method: "GET", path: `/containers/json?all=1&filters=${filters}` });
     await this.recordOwner();
-    const containers = listed.filter(isJsonObject).filter((container) => taskIdOf(container) !== undefined || isSandbox(container));
+    const containers = listed.filter(isJsonObject);
     for (const formerId of new Set(containers.map(nodeIdOf))) {
       const directory = formerId === nodeId || !isSwarmId(formerId) ? undefined : await this.#directoryOf(formerId);
       if (directory === undefined || (await platform.files.read(`${directory}/owner`))?.toString() !== owner) continue;
       const orphans = containers.filter((container) => nodeIdOf(container) === formerId);
       logger.info("Removing the containers of a former node of this agent", { node: formerId, containers: orphans.length });
-      await Promise.all(orphans.map((container) => this.#remove(String(container["Id"]))));
+      await Promise.all(orphans.map((container) => this.#remove(container)));
       await platform.privateFiles.remove(directory);
     }
   }
 
-  async #remove(id: string): Promise<void> {
+  async #remove(container: JsonObject): Promise<void> {
     const { engine } = this.#options;
+    if (!isSandbox(container) && (await findTaskId(engine, container)) === undefined) return;
+    const id = String(container["Id"]);
     // The forced removal covers a stop that fails.
     await engine.call({ method: "POST", path: `/containers/${id}/stop` });
     await engine.ask({ method: "DELETE", path: `/containers/${id}?force=1&v=1` }).catch((error: unknown) => {

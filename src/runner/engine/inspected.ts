@@ -50,17 +50,6 @@ export function sandboxOf(container: JsonObject): string | undefined {
   return /^container:(.+)$/.exec(String(objectIn(container, "HostConfig")["NetworkMode"]))?.[1];
 }
 
-/**
- * Returns the task of a listed container. The name must match the label, because containers also
- * inherit labels from an image that `docker commit` made of a task.
- */
-export function taskIdOf(container: JsonObject): string | undefined {
-  const taskId = objectIn(container, "Labels")[LABEL_TASK_ID];
-  const names = container["Names"];
-  if (typeof taskId !== "string" || !isJsonArray(names)) return undefined;
-  return names.some((name) => String(name).endsWith(`.${taskId}`)) ? taskId : undefined;
-}
-
 export function isSandbox(container: JsonObject): boolean {
   const labels = objectIn(container, "Labels");
   return LABEL_SANDBOX in labels && !(LABEL_TASK_ID in labels);

@@ -3,7 +3,8 @@ import type { Scope } from "../../base/scope.ts";
 import { type Engine, followEvents } from "../../docker/index.ts";
 import type { Clock, Logger } from "../../platform/index.ts";
 import { LABEL_NODE_ID, LABEL_SANDBOX, LABEL_TASK_ID } from "../names.ts";
-import { sandboxOf, taskIdOf } from "./inspected.ts";
+import { sandboxOf } from "./inspected.ts";
+import { findTaskId } from "./ownership.ts";
 
 export interface WatchOptions {
   readonly engine: Engine;
@@ -64,8 +65,9 @@ export class ContainerWatch {
   /** Lists the containers of this node's tasks, running or not, or only those of one task. */
   async list(taskId?: string): Promise<readonly TaskContainer[]> {
     const all = await this.all(undefined, taskId === undefined ? LABEL_TASK_ID : `${LABEL_TASK_ID}=${taskId}`);
-    return all.flatMap((container) => {
-      const owner = taskIdOf(container);
+    const owners = await Promise.all(all.map((container) => findTaskId(this.#with.engine, container)));
+    return all.flatMap((container, index) => {
+      const owner = owners[index];
       if (owner === undefined) return [];
       return [{ id: String(container["Id"]), taskId: owner, isRunning: container["State"] === "running", sandbox: sandboxOf(container) }];
     });

@@ -65,15 +65,14 @@ export class Kernel {
     const type = await this.#fileSystemType(path);
     if (type === NSFS_MAGIC) return;
     if (type !== "") await this.run("rm", "-df", path);
-    await this.run("ip", "netns", "add", name);
     const pinned = this.#pinned.get(name);
-    if (pinned === undefined) {
-      await this.run("ip", "netns", "exec", name, "sh", "-c", "ip link set lo up && echo 0 > /proc/sys/net/ipv4/ip_forward");
+    if (pinned !== undefined) {
+      // Only the name was deleted. Containers still use the namespace, so give it the name back.
+      await this.run("nsenter", `--net=${pinned}`, "sh", "-c", 'ip netns attach "$0" $$', name);
       return;
     }
-    // Only the name was deleted. Containers still use the namespace, so give it the name back.
-    await this.run("umount", path);
-    await this.run("mount", "--no-canonicalize", "--bind", pinned, path);
+    await this.run("ip", "netns", "add", name);
+    await this.run("ip", "netns", "exec", name, "sh", "-c", "ip link set lo up && echo 0 > /proc/sys/net/ipv4/ip_forward");
   }
 
   /** Holds a namespace open, so that `makeNamespace` can undo an `ip netns delete`. */

@@ -98,7 +98,9 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
           await registrations.keepOnly(runningIn(answer.value.tasks));
           compared = true;
         }
-        traffic.setLocalTasks(answer.value.tasks);
+        // A removed node gets no more routes, so it must not keep serving the old ones.
+        if (answer.value.node === undefined) traffic.forget();
+        else traffic.setLocalTasks(answer.value.tasks);
         return ending ? never(signal) : answer;
       },
       // The agent's name is that of its machine unless it was given another one: then several share a machine.

@@ -49,6 +49,8 @@ export class KernelPath implements Disposable {
         if (!(error instanceof KvorumError)) throw error;
         options.logger.debug("The kernel does not bring connections to tasks", { ip_version: family.version, reason: error.message });
         fault ??= error;
+        // Rules of a previous run would never be updated again.
+        await table.remove().catch(ignoreFailure);
       }
     }
     if (tables.length === 0 && fault !== undefined) throw fault;

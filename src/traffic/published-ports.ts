@@ -48,6 +48,7 @@ export class PublishedPorts implements AsyncDisposable {
   readonly #keys = new Map<string, ReadonlySet<string>>();
   /** Pending attempts to open a port. They never reject. */
   readonly #attempts = new Set<Promise<void>>();
+  #disposed = false;
 
   constructor(options: PublishedPortsOptions) {
     this.#with = options;
@@ -70,6 +71,8 @@ export class PublishedPorts implements AsyncDisposable {
 
   /** Opens and closes what has to be after a change, and tells each port its tasks. */
   update({ whole, services, removed }: Omit<TrafficChanges, "seen">, nodeId: string): void {
+    // A change can arrive during shutdown. A port opened then would keep the process alive.
+    if (this.#disposed) return;
     for (const id of removed) this.#publish(id, new Set());
     for (const service of services) {
       const wanted = new Set<string>();
@@ -105,6 +108,7 @@ export class PublishedPorts implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    this.#disposed = true;
     for (const published of this.#open.values()) this.#close(published);
   }
 

@@ -50,6 +50,8 @@ export class Traffic implements AsyncDisposable {
   #nodeId = "";
   /** Somebody has said where tasks are, or that there are none for this node. */
   #heard = false;
+  /** Incremented by `forget`, after which only a complete table can be applied. */
+  #generation = 0;
 
   constructor(options: TrafficOptions) {
     this.#with = options;
@@ -92,6 +94,7 @@ export class Traffic implements AsyncDisposable {
   /** The node is in no cluster any more. */
   forget(): void {
     this.#heard = true;
+    this.#generation += 1;
     this.#table.clear();
     this.setLocalTasks([]);
     this.#save();
@@ -114,6 +117,7 @@ export class Traffic implements AsyncDisposable {
   async #follow(port: TrafficPort, signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#with;
     let seen = "";
+    let generation = this.#generation;
     for (let waitMs = RETRY_MIN_MS; !signal.aborted; ) {
       try {
         const busy = [...this.#relays.busy((taskId) => this.#table.has(taskId)), ...(this.#choice?.busy ?? [])];
@@ -121,6 +125,11 @@ export class Traffic implements AsyncDisposable {
         const pauseMs = busy.length > 0 || opening ? FOLLOW_BUSY_MS : Object.keys(closed).length > 0 ? FOLLOW_CLOSED_MS : FOLLOW_MS;
         const nodesDigest = this.#hasHadBackends || this.#guard?.hasPorts === true ? this.#guard?.digest : undefined;
         const told = await port.changes({ seen, busy, closed, partial: true, nodesDigest, waitMs: pauseMs });
+        if (generation !== this.#generation) {
+          generation = this.#generation;
+          seen = "";
+          continue;
+        }
         if (nodesDigest !== undefined && !signal.aborted) await this.#guard?.setNodes(told.nodes);
         let tookMs = -clock.now();
         const changes = this.#table.completed(told);

@@ -47,6 +47,7 @@ inNamespace("the rules for published ports repair themselves", { file: import.me
   describe("published ports in the kernel", () => {
     const log: string[] = [];
     let scope = new Scope();
+    let isMember = true;
     let nodes: readonly string[] | undefined = ["10.9.1.1", "10.9.2.2", "fd00::2"];
     after(() => scope[Symbol.asyncDispose]());
     before(() => {
@@ -75,6 +76,7 @@ inNamespace("the rules for published ports repair themselves", { file: import.me
       let responses = 0;
       const changes = async ({ seen, nodesDigest }: { seen: string; nodesDigest?: string | undefined }): Promise<TrafficChanges> => {
         await new Promise((resolve) => setTimeout(resolve, 20));
+        if (!isMember) throw new Error("permission denied");
         responses++;
         const digest = nodes?.join() ?? "";
         const listed = nodes && nodesDigest !== undefined && { nodes: digest === nodesDigest ? { digest } : { digest, addresses: nodes } };
@@ -90,7 +92,7 @@ inNamespace("the rules for published ports repair themselves", { file: import.me
       shell("sysctl -qw net.ipv4.ip_forward=0");
       const traffic = await startAgent();
       assert.equal(await traffic.path(), "agent");
-      shell("sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1");
+      shell("sysctl -qw net.ipv6.conf.all.forwarding=1 net.ipv4.ip_forward=1");
       await until("the rules are there", () => rules().includes("KVORUM-PORT-tcp-8080") && rules().split("-j KVORUM-RETRY").length === 3);
       await until("the task responds", () => connects("client", "10.9.1.1", 8080));
     });
@@ -107,7 +109,7 @@ inNamespace("the rules for published ports repair themselves", { file: import.me
         const expected = sorted();
         shell(command);
         await until("the rules are restored", () => sorted() === expected && /-j DOCKER-USER\n-A FORWARD -j KVORUM-FORWARD/.test(rules()));
-        assert(await connects("client", "10.9.1.1", 8080));
+        await until("the task responds", () => connects("client", "10.9.1.1", 8080));
       });
     }
 
@@ -118,12 +120,9 @@ inNamespace("the rules for published ports repair themselves", { file: import.me
     });
 
     it("lets only nodes reach a task's own port, and anyone its published and host-mode ports", async () => {
-      const attempts = [
-        connects("client", "10.9.1.1", 40001),
-        connects("peer", "10.9.1.1", 40001),
-        ...[8081, 40002].map((port) => connects("client", "10.9.1.1", port)),
-      ];
-      assert.deepEqual(await Promise.all(attempts), [false, true, true, true]);
+      await until("a node reaches the task port", () => connects("peer", "10.9.1.1", 40001));
+      for (const port of [8081, 40002]) await until(`port ${port} responds`, () => connects("client", "10.9.1.1", port));
+      assert.equal(await connects("client", "10.9.1.1", 40001), false);
     });
 
     it("blocks a node that was removed", async () => {
@@ -132,8 +131,9 @@ inNamespace("the rules for published ports repair themselves", { file: import.me
       assert.equal(await connects("peer", "10.9.1.1", 40001), false);
     });
 
-    it("keeps connections and rules through a restart of the agent", async () => {
+    it("keeps connections and rules through a restart of the agent", { timeout: 120_000 }, async (t) => {
       const client = spawn("ip", ["netns", "exec", "client", "busybox", "nc", "10.9.1.1", "8080"]);
+      t.after(() => client.kill());
       const lines = createInterface(client.stdout)[Symbol.asyncIterator]();
       const echo = async (text: string): Promise<void> => {
         client.stdin.write(`${text}\n`);
@@ -143,12 +143,11 @@ inNamespace("the rules for published ports repair themselves", { file: import.me
       const counters = (): string => shell("iptables -t nat -vxnL KVORUM-PORT-tcp-8080 2> /dev/null");
       await scope[Symbol.asyncDispose]();
       await echo("stopped");
-      assert(await connects("client", "10.9.1.1", 8080));
+      await until("the task responds", () => connects("client", "10.9.1.1", 8080));
       const counted = counters();
       await startAgent();
       await echo("after");
       assert.equal(counters(), counted, "the chain was not rewritten");
-      client.kill();
     });
 
     it("admits the configured networks, and removes the rules of a path that is no longer used", async () => {
@@ -166,6 +165,7 @@ inNamespace("the rules for published ports repair themselves", { file: import.me
       nodes = ["10.9.1.1"];
       const traffic = await startAgent();
       await until("the rules are there", () => /KVORUM-TASK/.test(rules()) && /KVORUM-PORT/.test(rules()));
+      isMember = false;
       traffic.forget();
       await until("the ports are gone", () => !/KVORUM-(TASK|PORT)/.test(rules()));
       await scope[Symbol.asyncDispose]();

@@ -40,12 +40,12 @@ export function shell(command: string): string {
   return stdout;
 }
 
-/** Returns a clock on which the reconcilers' five-second interval takes 50 ms. */
+/** Returns a clock on which the reconcilers' five-second interval takes 250 ms. */
 export function withShortInterval(clock: Clock): Clock {
   return {
     now: () => clock.now(),
     wall: () => clock.wall(),
     soon: (run) => clock.soon(run),
-    after: (ms, run) => clock.after(ms === 5_000 ? 50 : ms, run),
+    after: (ms, run) => clock.after(ms === 5_000 ? 250 : ms, run),
   };
 }

@@ -3,6 +3,7 @@ import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Cluster } from "../support/cluster.ts";
+import { isAlive } from "../support/processes.ts";
 import type { ServerProcess } from "../support/server-process.ts";
 import { until } from "../support/until.ts";
 
@@ -50,6 +51,18 @@ export async function transferLeadership(cluster: Cluster, target: ServerProcess
     await leader.api.ask("PUT", `/v1/operator/kvorum/transfer-leader?id=${id}`);
     return false;
   });
+}
+
+/**
+ * Removes all services and waits for their processes, which would outlive a killed agent. Does
+ * nothing if the manager cannot list its tasks, so that the test's own failure is reported.
+ */
+export async function removeServices({ api }: ServerProcess): Promise<void> {
+  type Task = { readonly ServiceID: string; readonly Status: { readonly State: string; readonly ContainerStatus?: { readonly PID: number } } };
+  const tasks = (await api.json("GET", "/v1/engine/tasks").catch(() => [])) as readonly Task[];
+  for (const id of new Set(tasks.map(({ ServiceID }) => ServiceID))) await api.askLeader("DELETE", `/v1/engine/services/${id}`);
+  const pids = tasks.flatMap(({ Status }) => (Status.State === "running" && Status.ContainerStatus?.PID ? [Status.ContainerStatus.PID] : []));
+  await until("the tasks exit", () => !pids.some(isAlive));
 }
 
 export function countInLog(server: ServerProcess, text: string): number {

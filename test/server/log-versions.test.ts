@@ -1,8 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import type { Archive } from "../../src/archive/index.ts";
 import type { RaftNode } from "../../src/raft/index.ts";
+import type { ServerContext } from "../../src/server/context.ts";
+import { checkRestorable } from "../../src/server/endpoints/restore-version.ts";
 import { LogVersions } from "../../src/server/log-versions.ts";
 import { LOG_VERSION } from "../../src/state/index.ts";
+import { benchAt, chunksOf } from "../state/versioned-states.ts";
 
 function createLeader(clusterVersion: number) {
   const state = { clusterVersion };
@@ -59,5 +63,18 @@ describe("LogVersions", () => {
     versions.checkCanJoin({ address: "a:1", logVersion: 1 });
     versions.setReported(LOG_VERSION);
     assert.throws(() => versions.checkCanJoin({ address: "a:1", logVersion: 1 }), { code: "conflict" });
+  });
+});
+
+describe("checkRestorable", () => {
+  it("rejects exactly the backups that are newer than the oldest server", async () => {
+    for (const backupVersion of [0, 1, 2]) {
+      const chunks = chunksOf(benchAt(backupVersion));
+      const archive = { chunks: () => chunks } as unknown as Archive;
+      for (const common of [0, 1, 2]) {
+        const check = checkRestorable({ logVersions: { common } } as ServerContext, archive);
+        await (backupVersion > common ? assert.rejects(check, { code: "unavailable", message: /Cannot use this snapshot/ }) : check);
+      }
+    }
   });
 });

@@ -2,16 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { encodeCommand, entryVersion, inspectSnapshot, snapshotVersion } from "../../src/state/index.ts";
 import { Bench, done } from "./harness.ts";
-
-const POLICY = { table: "aclPolicies", seen: 0, put: { id: "p", name: "p", description: "", rules: "", datacenters: [] } } as const;
-
-function benchAt(version: number): Bench {
-  const bench = new Bench();
-  if (version >= 1) done(bench.run("acl.write", { changes: [POLICY], whole: true, at: 0 }));
-  if (version >= 2) done(bench.run("version.raise", { version }));
-  return bench;
-}
-const chunksOf = (bench: Bench): Uint8Array[] => [...bench.store.snapshot().chunks()];
+import { benchAt, chunksOf } from "./versioned-states.ts";
 
 describe("the cluster version", () => {
   for (const version of [0, 1, 2]) {

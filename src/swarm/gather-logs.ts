@@ -43,7 +43,9 @@ export async function* gatherLogs(
     if ((first || wish.follow) && awaited.add(await tasksOf(backend, of)))
       await backend.call("Event.Fire", { name: LOGS_EVENT, payload: encodeQuestion({ session, of, wish }), options: WRITE });
     const { value: nodes } = await backend.call("Swarm.Nodes", { options: READ });
-    const lost = awaited.giveUp(nodes);
+    // A service's history may name nodes that were removed or left behind by a restore. Their
+    // output can never be read, so it does not make the service's log incomplete.
+    const lost = awaited.giveUp(nodes).filter(({ id }) => "taskId" in of || nodes.some((node) => node.id === id));
     if (lost.length > 0) yield { kind: "missing", nodes: lost.map(({ id, name }) => ({ id, name })) };
     // Missing nodes are listed when the stream ends, which a follower would never see.
     if (wish.follow) for (const { id, name, taskId } of lost) yield { kind: "fault", taskId, fault: `node ${name || id} is not available` };

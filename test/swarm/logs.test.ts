@@ -124,6 +124,14 @@ describe("the output of a service's tasks", { timeout: 60_000 }, () => {
     ]);
   });
 
+  it("ignores the tasks of a node that is no longer in the cluster", async () => {
+    const cluster = new Cluster();
+    cluster.node("present", { one: () => said("1") });
+    cluster.task("one", "present");
+    cluster.task("two", "removed");
+    assert.deepEqual(await textsOf(cluster.gather()), ["one 1"]);
+  });
+
   it("reports an unavailable node to a follower without waiting for the end", async () => {
     const cluster = new Cluster();
     cluster.node("dead", undefined, "down");

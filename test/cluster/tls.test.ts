@@ -7,6 +7,7 @@ import { SignJWT } from "jose";
 import { createAgentAuthority, issueAgentCertificate } from "../../src/certificates/index.ts";
 import { freeLoopback } from "../support/addresses.ts";
 import { Cluster } from "../support/cluster.ts";
+import { readTree } from "../support/machine.ts";
 import { removeFolder, scratchFolder } from "../support/processes.ts";
 import { PROGRAM } from "../support/programs.ts";
 import { ServerProcess } from "../support/server-process.ts";
@@ -63,6 +64,9 @@ describe("auto_config", { timeout: 120_000 }, () => {
     const tokenFile = join(folder, "jwt");
     writeFileSync(tokenFile, await new SignJWT({ node: "client" }).setProtectedHeader({ alg: "RS256" }).setIssuedAt().setExpirationTime("1h").sign(privateKey));
     const master = randomUUID();
+    const gossipKey = randomBytes(32).toString("base64");
+    const keyFile = join(folder, "disk.key");
+    writeFileSync(keyFile, randomBytes(32).toString("base64"));
     const method = {
       jwt_validation_pub_keys: [publicKey.export({ type: "spki", format: "pem" })],
       claim_mappings: { node: "node" },
@@ -74,7 +78,7 @@ describe("auto_config", { timeout: 120_000 }, () => {
       address: `${network}.1`,
       folder: join(folder, "server"),
       config: {
-        ...{ bootstrap: true, encrypt: randomBytes(32).toString("base64"), cert_file, key_file, ca_file },
+        ...{ bootstrap: true, encrypt: gossipKey, cert_file, key_file, ca_file },
         ...{ verify_incoming_rpc: true, verify_outgoing: true, verify_server_hostname: true },
         acl: { enabled: true, default_policy: "deny", tokens: { master } },
         auto_config: { authorization: { enabled: true, static: method } },
@@ -89,6 +93,7 @@ describe("auto_config", { timeout: 120_000 }, () => {
         server: false,
         ca_file,
         verify_outgoing: true,
+        data_key_file: keyFile,
         auto_config: { enabled: true, intro_token_file: tokenFile, server_addresses: [server.address] },
       },
     });
@@ -104,6 +109,9 @@ describe("auto_config", { timeout: 120_000 }, () => {
       assert.equal(body.toString().split("Auto Config Token for Node").length, 2);
 
       await client.kill();
+      const files = readTree(client.dataFolder);
+      assert.ok(files.has("auto-config.json"));
+      for (const [path, content] of files) assert.ok(!content.includes(gossipKey) && !content.includes("PRIVATE KEY"), `${path} is plain text`);
       rmSync(tokenFile);
       client.start();
       await until("it is one again, without the token", isHealthy, 30_000);

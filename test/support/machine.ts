@@ -46,6 +46,10 @@ export class Machine {
     return this.#program;
   }
 
+  get running(): boolean {
+    return this.#program?.running ?? false;
+  }
+
   /** Starts the process without waiting for it. */
   spawn(): RunningProgram {
     const args = ["agent", `-config-file=${this.#writeConfig()}`, "-enable-process-tasks"];
@@ -61,10 +65,10 @@ export class Machine {
     assert.ok(program.running, `${this.name} failed to start:\n${program.log().slice(offset)}`);
   }
 
-  /** Applies `settings` with SIGHUP, which needs no token. */
-  reload(): void {
+  async reload(settings: Record<string, unknown>): Promise<void> {
+    this.settings = settings;
     this.#writeConfig();
-    this.program.signal("SIGHUP");
+    await this.run(["reload"]);
   }
 
   async stop(): Promise<void> {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
+import { createServer as createHttpServer, request as httpRequest } from "node:http";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
@@ -105,6 +106,28 @@ describe("commands that change an agent's membership", { timeout: 340_000 }, () 
   it("keeps autolock and its key when it forces a new cluster", async () => {
     await h1.run(["swarm", "init", "--force-new-cluster", "--listen-addr", h1.address]);
     assert.equal(await h1.run(["swarm", "unlock-key", "-q"]), unlockKey);
+    await crashAndUnlock(h1);
+  });
+
+  it("prints the new unlock key if the manager crashes before it responds to a rotation", async (t) => {
+    // This proxy forwards requests, but kills the agent instead of returning the update's response.
+    const proxy = createHttpServer((request, response) => {
+      const { method, url: path, headers } = request;
+      const forwarded = httpRequest({ host: h1.address, port: 8500, method, path, headers }, (reply) => {
+        if (method === "POST") void h1.kill().then(() => response.destroy());
+        else reply.pipe(response.writeHead(reply.statusCode ?? 500, reply.headers));
+        reply.on("error", () => response.destroy());
+      });
+      request.pipe(forwarded);
+    }).listen(8501, h1.address);
+    t.after(() => proxy.close());
+    await once(proxy, "listening");
+    await until("h1 is active", async () => (await h1.state()) === "active");
+
+    const { code, err } = await h1.try(["swarm", "unlock-key", "--rotate", `--http-addr=${h1.address}:8501`]);
+
+    assert.equal(code, 1);
+    unlockKey = findUnlockKey(err);
     await crashAndUnlock(h1);
   });
 

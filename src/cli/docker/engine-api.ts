@@ -22,6 +22,11 @@ export class EngineRefusal extends Error {
   }
 }
 
+/** Reports whether an error proves that a request had no effect. After a 500, it may have had one. */
+export function isRejection(error: unknown): boolean {
+  return error instanceof EngineRefusal && (error.status < 500 || error.status === 503);
+}
+
 export interface EngineQuestion {
   readonly query?: Readonly<Record<string, string | number | readonly string[]>>;
   /** As `filters` of the query. */

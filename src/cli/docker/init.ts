@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { TransportError } from "../../client/index.ts";
 import type { DockerCall, DockerCommand } from "./command.ts";
-import { EngineApi, EngineRefusal, HTTP_ROOT } from "./engine-api.ts";
+import { EngineApi, HTTP_ROOT, isRejection } from "./engine-api.ts";
 import { textIn } from "./json.ts";
 import { FILE, type JoinCommands, prepareAgent } from "./prepare-agent.ts";
 import { ADDRESSES, addressesOf, joinCommand, moved } from "./swarm.ts";
@@ -66,7 +66,7 @@ To add a worker:
 
 /** Returns false if the agent rejected the request outright, or is still outside any cluster. */
 async function mayHaveFormed(api: EngineApi, error: unknown): Promise<boolean> {
-  if (error instanceof EngineRefusal && (error.status < 500 || error.status === 503)) return false;
+  if (isRejection(error)) return false;
   const info = await api.object("/info").catch(() => ({}));
   return textIn(info, "Swarm.LocalNodeState") !== "inactive";
 }

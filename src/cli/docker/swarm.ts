@@ -10,6 +10,7 @@ import type { DockerFlag } from "./flags.ts";
 import { at, listIn, numberIn, objectIn, textIn } from "./json.ts";
 import { edited, editedPairs } from "./spec/edit.ts";
 import { nanoseconds } from "./spec/policies.ts";
+import { withNewUnlockKey } from "./unlock-key.ts";
 
 /** How often an agent that is becoming something else is asked whether it is there again, and how long. */
 const ASK_MS = 200;
@@ -58,15 +59,18 @@ export const swarmInit: DockerCommand = {
       AutoLockManagers: flags.bool("autolock"),
       Spec: withSettings({ Labels: {} }, flags),
     };
-    await moved(call, "/swarm/init", { body });
-    try {
-      const nodeId = textIn(await api.object("/info"), "Swarm.NodeID");
-      terminal.print(`Swarm initialized: current node (${nodeId}) is now a manager.\n`);
-      await printJoin(call, "worker");
-      await printJoin(call, "manager");
-    } finally {
-      if (flags.bool("autolock")) await printUnlockKey(call);
-    }
+    const initialize = async (fields: JsonObject): Promise<void> => {
+      await moved(call, "/swarm/init", { body: { ...body, Spec: { ...body.Spec, ...fields } } });
+      try {
+        const nodeId = textIn(await api.object("/info"), "Swarm.NodeID");
+        terminal.print(`Swarm initialized: current node (${nodeId}) is now a manager.\n`);
+        await printJoin(call, "worker");
+        await printJoin(call, "manager");
+      } finally {
+        if (flags.bool("autolock")) await printUnlockKey(call);
+      }
+    };
+    await (flags.bool("autolock") ? withNewUnlockKey(terminal, initialize) : initialize({}));
     return 0;
   },
 };
@@ -136,10 +140,18 @@ export const swarmUpdate: DockerCommand = {
     const { flags, api, terminal } = call;
     const swarm = await api.object("/swarm");
     const before = at(swarm, "Spec.EncryptionConfig.AutoLockManagers") === true;
-    await update(call, swarm, withSettings(objectIn(swarm, "Spec"), flags), {});
-    if (flags.has("restrict-access")) await restrictAccess(call, flags.bool("restrict-access"));
-    terminal.print("Swarm updated.");
-    if (flags.bool("autolock") && !before) await printUnlockKey(call);
+    const spec = withSettings(objectIn(swarm, "Spec"), flags);
+    const turnsAutolockOn = flags.bool("autolock") && !before;
+    const apply = async (fields: JsonObject): Promise<void> => {
+      await update(call, swarm, { ...spec, ...fields }, {});
+      try {
+        if (flags.has("restrict-access")) await restrictAccess(call, flags.bool("restrict-access"));
+        terminal.print("Swarm updated.");
+      } finally {
+        if (turnsAutolockOn) await printUnlockKey(call);
+      }
+    };
+    await (turnsAutolockOn ? withNewUnlockKey(terminal, apply) : apply({}));
     return 0;
   },
 };
@@ -181,16 +193,23 @@ export const swarmUnlockKey: DockerCommand = {
   most: 0,
   async run(call) {
     const { flags, api, terminal } = call;
-    if (flags.bool("rotate")) {
-      const swarm = await api.object("/swarm");
-      if (at(swarm, "Spec.EncryptionConfig.AutoLockManagers") !== true) throw new BadRequestError("cannot rotate because autolock is not turned on");
-      await update(call, swarm, objectIn(swarm, "Spec"), { rotateManagerUnlockKey: "true" });
-      if (!flags.bool("quiet")) terminal.print("Successfully rotated manager unlock key.\n");
+    const show = async (): Promise<void> => {
+      const key = textIn(await api.object("/swarm/unlockkey"), "UnlockKey");
+      if (key === "") throw new BadRequestError("no unlock key is set");
+      if (flags.bool("quiet")) terminal.print(key);
+      else await printUnlockKey(call);
+    };
+    if (!flags.bool("rotate")) {
+      await show();
+      return 0;
     }
-    const key = textIn(await api.object("/swarm/unlockkey"), "UnlockKey");
-    if (key === "") throw new BadRequestError("no unlock key is set");
-    if (flags.bool("quiet")) terminal.print(key);
-    else await printUnlockKey(call);
+    const swarm = await api.object("/swarm");
+    if (at(swarm, "Spec.EncryptionConfig.AutoLockManagers") !== true) throw new BadRequestError("cannot rotate because autolock is not turned on");
+    await withNewUnlockKey(terminal, async (fields) => {
+      await update(call, swarm, { ...objectIn(swarm, "Spec"), ...fields }, { rotateManagerUnlockKey: "true" });
+      if (!flags.bool("quiet")) terminal.print("Successfully rotated manager unlock key.\n");
+      await show();
+    });
     return 0;
   },
 };

@@ -1,3 +1,4 @@
+import { isJsonObject, type JsonValue } from "../../base/json.ts";
 import { createAuthority, crossSign, describeAuthority, formatJoinToken } from "../../certificates/index.ts";
 import { type AuthorityRotation, agentAuthorityOf, type ClusterRow, newSwarmId } from "../../model/index.ts";
 import type { SwarmView } from "../../state/index.ts";
@@ -55,11 +56,21 @@ export const updateSwarm: Handler = async (call) => {
       worker: newWorker === true ? newSwarmId(random) : cluster.joinSecrets.worker,
       manager: newManager === true ? newSwarmId(random) : cluster.joinSecrets.manager,
     },
-    unlockKey: !locks ? "" : hasKey ? cluster.unlockKey : Buffer.from(random.bytes(UNLOCK_KEY_BYTES)).toString("base64"),
+    unlockKey: !locks ? "" : hasKey ? cluster.unlockKey : newUnlockKey(call),
   };
   await write(call, { table: "clusters", seen: modifyIndex, put });
   return EMPTY;
 };
+
+/** Returns the key from `NewUnlockKey`, which Docker's API does not have, or else a random one. */
+function newUnlockKey({ request, context }: Call): string {
+  const body = request.body as JsonValue | undefined;
+  const proposed = isJsonObject(body) ? body["NewUnlockKey"] : undefined;
+  if (proposed === undefined) return Buffer.from(context.platform.random.bytes(UNLOCK_KEY_BYTES)).toString("base64");
+  const encoded = typeof proposed === "string" ? /^SWMKEY-1-([A-Za-z0-9+/]{43})$/.exec(proposed)?.[1] : undefined;
+  if (encoded === undefined) throw badRequest("invalid NewUnlockKey: expected SWMKEY-1- followed by 32 bytes in unpadded base64");
+  return Buffer.from(encoded, "base64").toString("base64");
+}
 
 /** Another authority, which agents believe by the one before it until they have heard of it. */
 async function rotated(cluster: ClusterRow, now: number): Promise<Pick<ClusterRow, "authority"> & { readonly rotation: AuthorityRotation }> {

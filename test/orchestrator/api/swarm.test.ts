@@ -105,6 +105,16 @@ describe("swarm over Docker's API", () => {
     assert.equal(await key(), "");
   });
 
+  it("uses the unlock key that the client proposes, if it is valid", async () => {
+    await using swarm = await founded();
+    const path = `POST /swarm/update?version=${index(await swarm.got("GET /swarm"))}`;
+    const EncryptionConfig = { AutoLockManagers: true };
+    assert.equal((await swarm.ask(path, { EncryptionConfig, NewUnlockKey: "SWMKEY-1-short" })).status, 400);
+    const NewUnlockKey = `SWMKEY-1-${"A".repeat(43)}`;
+    await swarm.got(path, { EncryptionConfig, NewUnlockKey });
+    assert.equal((await swarm.got("GET /swarm/unlockkey"))["UnlockKey"], NewUnlockKey);
+  });
+
   it("refuses what it cannot do, and updates of an old version", async () => {
     await using swarm = await founded();
     const version = index(await swarm.got("GET /swarm"));

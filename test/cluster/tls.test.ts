@@ -104,7 +104,7 @@ describe("auto_config", { timeout: 120_000 }, () => {
     try {
       server.start();
       client.start();
-      await until("the client is a member", isHealthy, 30_000);
+      await until("the client is a member", isHealthy);
       const { body } = await client.api.ask("GET", `/v1/acl/tokens?token=${master}`);
       assert.equal(body.toString().split("Auto Config Token for Node").length, 2);
 
@@ -114,7 +114,7 @@ describe("auto_config", { timeout: 120_000 }, () => {
       for (const [path, content] of files) assert.ok(!content.includes(gossipKey) && !content.includes("PRIVATE KEY"), `${path} is plain text`);
       rmSync(tokenFile);
       client.start();
-      await until("it is one again, without the token", isHealthy, 30_000);
+      await until("it is one again, without the token", isHealthy);
     } finally {
       await client.kill();
       await server.kill();

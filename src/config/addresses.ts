@@ -123,8 +123,8 @@ function detected(from: Reader, bindAddr: string, { interfaces, lastAddress }: A
 }
 
 /**
- * Narrows the private addresses to those that the agent could mean. An interface that appears later,
- * such as a bridge for the agent's own containers or a VPN, must not prevent the next start.
+ * Narrows the private addresses to those that the agent could mean. An interface that appears
+ * later, such as a bridge for the agent's own containers or a VPN, must not prevent the next start.
  */
 function candidateAddresses(interfaces: ListInterfaces, last: string | undefined): readonly NetInterface[] {
   const all = privateAddresses(interfaces);

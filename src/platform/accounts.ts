@@ -35,7 +35,7 @@ export class RealAccounts implements Accounts {
   }
 }
 
-/** Returns the group of a user without a passwd entry. Docker's default, 0, is privileged on a host. */
+/** Returns the group of a user without a passwd entry. Docker's 0 is privileged on a host. */
 function defaultGroup(uid: number): number {
   const nogroup = 65_534;
   return uid === process.getuid?.() ? (process.getgid?.() ?? nogroup) : nogroup;

@@ -22,7 +22,7 @@ export interface Launch {
  * requested restrictions. Rejects with `unavailable` if they cannot be applied.
  *
  * The variables travel as the values of E0, E1, ... and are unpacked in the last step. They cannot
- * affect the privileged steps (PATH, LD_PRELOAD), no shell filters them, and `ps` does not show them.
+ * affect the privileged steps (PATH, LD_PRELOAD), no shell filters them, and `ps` cannot see them.
  */
 export async function buildLaunch(command: readonly string[], env: Readonly<Record<string, string>>, place: ProcessPlace): Promise<Launch> {
   const packed = Object.fromEntries(Object.entries(env).map(([name, value], index) => [`E${index}`, `${name}=${value}`]));
@@ -96,7 +96,7 @@ function unprivilegedOptions(user: Account | undefined, restrictions: ProcessRes
   const removed = [...dropped, ...(ambientAdminCapabilities() === 0n ? [] : ["net_admin", "sys_admin"])];
   return [
     ...(removed.length === 0 ? [] : [`--inh-caps=${removed.map((name) => `-${name}`).join(",")}`]),
-    // Only root can shrink the bounding set. This stops setuid programs from regaining capabilities.
+    // Only root can shrink the bounding set. This keeps setuid programs from gaining privileges.
     ...(dropped.length === 0 ? [] : ["--no-new-privs"]),
   ];
 }

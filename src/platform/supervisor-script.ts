@@ -23,7 +23,7 @@ const MAIN = [
 /**
  * Outlives the agent, and records the program's exit code.
  *
- * The program writes to pipes, because opening /dev/stdout would truncate a regular file. The pipes'
+ * The program writes to pipes, because opening /dev/stdout would truncate a regular file. Their
  * mode lets a program of another user reopen them; the task's directory keeps other processes out.
  * A log writer retries after an error, so that a full disk does not kill the program with SIGPIPE.
  */

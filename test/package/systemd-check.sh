@@ -1,6 +1,6 @@
 #!/bin/bash
 # Checks the Debian package under real systemd. Run it as root on a DISPOSABLE Debian host that has
-# cgroup v2, one private address, Docker with the image busybox:latest, curl, jq and wireguard-tools.
+# cgroup v2, one private address, Docker with busybox:latest, curl, jq and wireguard-tools.
 #
 #   systemd-check.sh upgrade OLD.deb NEW.deb   installs an earlier release, then upgrades it
 #   systemd-check.sh features                  secrets, limits, overlay networks, restart, reload
@@ -76,6 +76,8 @@ features() {
   check "the encrypted network has a tunnel" 'ip netns exec kvorum-tunnel wg show | grep -q "listening port"'
   eventually "a container reaches a service by name" '[ "$(docker exec "$(container_of web)" wget -T 5 -qO- http://web/password)" = hunter2 ]'
   check "virtual addresses are in the kernel" 'ip netns exec kvorum iptables-save -t nat | grep -q DNAT'
+  ip netns delete kvorum
+  eventually "a deleted namespace name is restored" 'ip -n kvorum link | grep kvb'
   eventually "a process reads its secret and has no administrative capability" '[ "$(log_of limited | xargs)" = "hunter2 CapEff: 0000000000000400" ]'
   process=$(pid_of limited) agent=$(agent_pid)
   check "a process has its limits" '[ "$(cd "/sys/fs/cgroup$(cut -d: -f3 /proc/$process/cgroup)" && cat memory.max memory.swap.max cpu.max pids.max | xargs)" = "33554432 33554432 50000 100000 20" ]'

@@ -1,7 +1,7 @@
 import { isProcessImage } from "./process-image.ts";
 import type { ContainerSpec, TaskSpec } from "./spec.ts";
 
-/** Docker's ulimit names, without `locks`: Linux does not enforce it, and it marks a task's processes. */
+/** Docker's ulimit names, except `locks`, which Linux ignores and Kvorum uses to mark tasks. */
 const ULIMITS = new Set("as core cpu data fsize memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack".split(" "));
 
 /** Returns the names of the options in a field that a process cannot honor. */

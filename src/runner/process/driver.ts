@@ -83,7 +83,7 @@ export class ProcessDriver implements Driver {
     const { Command: command = [], Args: args = [], StopSignal: stopSignal } = task.spec.ContainerSpec ?? {};
     if (command.length + args.length === 0) throw new TaskFault("No command given: what follows the image name `process` is the command");
     if (stopSignal && !this.#with.detached.isSignal(stopSignal)) throw new TaskFault(`Invalid signal: ${stopSignal}`);
-    // The API rejects these options. A service that an earlier version accepted has to keep running.
+    // The API rejects these options. A service that an earlier version accepted must still run.
     const options = unsupportedProcessOptions(task.spec).join(", ");
     if (options !== "") this.#with.logger.warn("Ignoring options that do not apply to a process", { task: task.id, options });
     await this.#folder(task.id).make();

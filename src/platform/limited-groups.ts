@@ -1,5 +1,5 @@
 import { access, constants, mkdir, readdir, readFile, rmdir, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import { codeOf } from "./dial/index.ts";
@@ -39,6 +39,7 @@ export class RealLimitedGroups implements LimitedGroups {
       try {
         await (isV2 ? this.#enable(parent, [controller]) : createDirectory(directory));
         await access(join(directory, "cgroup.procs"), constants.W_OK);
+        if (parent !== DEFAULT_PARENT) await this.#checkMigration(parent);
         working.push(controller);
       } catch (error) {
         cause ??= codeOf(error) ?? messageOf(error);
@@ -80,6 +81,14 @@ export class RealLimitedGroups implements LimitedGroups {
   async #layout(): Promise<{ readonly isV2: boolean; readonly parent: string }> {
     const isV2 = await exists(join(this.#root, "cgroup.controllers"));
     return { isV2, parent: (isV2 ? this.#delegated : undefined) ?? DEFAULT_PARENT };
+  }
+
+  /** Moving a process needs write access to the common ancestor of its old and new cgroups. */
+  async #checkMigration(target: string): Promise<void> {
+    const [, own = "/"] = /^0::(.*)$/m.exec(await readIfPresent("/proc/self/cgroup")) ?? [];
+    let ancestor = join("/", target);
+    while (ancestor !== "/" && !`${own}/`.startsWith(`${ancestor}/`)) ancestor = dirname(ancestor);
+    await access(join(this.#root, ancestor, "cgroup.procs"), constants.W_OK);
   }
 
   /** Lists where a task's cgroups can be. An adopted task may predate the delegation. */

@@ -52,6 +52,7 @@ upgrade() {
   check "the upgrade succeeds without bind_addr" "dpkg -i $2 > /dev/null && systemctl -q is-active kvorum kvorum-tasks"
   eventually "the old process is adopted" 'ls /var/lib/kvorum/tasks/processes/*/stop'
   eventually "no task was restarted" '[ "$(pid_of old-process)" = $process ] && [ "$(container_of old-container)" = $container ]'
+  check "the agent and the old process have moved to the slice" '[ "$(cat /proc/$process/cgroup /proc/$(agent_pid)/cgroup | grep -c system-kvorum.slice)" = 2 ]'
   kvorum service rm old-process old-container > /dev/null
   eventually "the adopted process can be stopped" '! kill -0 $process'
 }
@@ -74,7 +75,7 @@ features() {
   check "the secret has its owner and mode" '[ "$(docker exec "$(container_of web)" stat -c %u:%g:%a /run/secrets/password)" = 999:998:400 ]'
   check "both networks use the overlay driver" '[ "$(docker network ls -q --filter driver=kvorum | wc -l)" = 2 ]'
   check "the encrypted network has a tunnel" 'ip netns exec kvorum-tunnel wg show | grep -q "listening port"'
-  eventually "a container reaches a service by name" '[ "$(docker exec "$(container_of web)" wget -T 5 -qO- http://web/password)" = hunter2 ]'
+  eventually "a container reaches a service by name" '[ "$(docker exec "$(container_of web)" timeout 10 wget -qO- http://web/password)" = hunter2 ]'
   check "virtual addresses are in the kernel" 'ip netns exec kvorum iptables-save -t nat | grep -q DNAT'
   ip netns delete kvorum
   eventually "a deleted namespace name is restored" 'ip -n kvorum link | grep kvb'

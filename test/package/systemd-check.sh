@@ -80,6 +80,7 @@ features() {
   ip netns delete kvorum
   eventually "a deleted namespace name is restored" 'ip -n kvorum link | grep kvb'
   eventually "a process reads its secret and has no administrative capability" '[ "$(log_of limited | xargs)" = "hunter2 CapEff: 0000000000000400" ]'
+  eventually "the process is reported as running" 'running limited'
   process=$(pid_of limited) agent=$(agent_pid)
   check "a process has its limits" '[ "$(cd "/sys/fs/cgroup$(cut -d: -f3 /proc/$process/cgroup)" && cat memory.max memory.swap.max cpu.max pids.max | xargs)" = "33554432 33554432 50000 100000 20" ]'
   eventually "a process over its limit is reported" 'tasks hog | grep "out of memory"'

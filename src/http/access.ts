@@ -36,8 +36,14 @@ async function handlePrivileged(route: Route, call: Call, context: RouteContext,
   await authorizeCaller(callers, { request, privilege, token: call.token });
   // A script check runs as the agent's user, who is an administrator.
   const deniesScripts = privilege === "registration" && callers.runsScriptChecks && !(await isAdministrator(callers, request));
-  const allowed = deniesScripts ? { ...context, agent: guardedAgent(agent, WITHOUT_HOST_RULE, config.nodeName) } : context;
-  return promised(handleWithAcls(route, call, allowed));
+  if (!deniesScripts) return promised(handleWithAcls(route, call, context));
+  try {
+    return await promised(handleWithAcls(route, call, { ...context, agent: guardedAgent(agent, WITHOUT_HOST_RULE, config.nodeName) }));
+  } catch (error) {
+    // Report why the caller is not an administrator, instead of an ACL rule that it never had.
+    if (error instanceof KvorumError && error.code === "permission-denied") await authorizeCaller(callers, { request, privilege: "admin", token: call.token });
+    throw error;
+  }
 }
 
 function handleWithAcls(route: Route, call: Call, context: RouteContext): Soon<Answer> {

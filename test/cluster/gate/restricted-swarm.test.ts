@@ -150,7 +150,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
       await assertEngineDenies(await asNobody(t, http(machine, ENGINE_PORT)), denial);
       assert.match(await send(endpoint, "GET", "/v1/watch?on=/v1/engine/services"), /"Status":403/);
       const script = JSON.stringify({ Name: "script", Args: ["true"], Interval: "1h" });
-      assert.match(await send(endpoint, "PUT", "/v1/agent/check/register", script), /^403/);
+      assert.match(await send(endpoint, "PUT", "/v1/agent/check/register", script), denial);
       assert.match(await send(http(machine), "PUT", "/v1/agent/check/register", script), /^200/);
     }
     assert.match(await send(await asNobody(t, { socketPath }), "GET", "/v1/snapshot"), denial);

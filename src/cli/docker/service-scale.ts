@@ -29,9 +29,10 @@ export const serviceScale: DockerCommand = {
         scaled.push(result.id);
       }
     }
-    if (!flags.bool("detach")) for (const id of scaled) await awaitService(api, id, terminal);
+    let code = 0;
+    if (!flags.bool("detach")) for (const id of scaled) code = Math.max(code, await awaitService(api, id, terminal));
     if (faults.length > 0) terminal.error(faults.join("\n"));
-    return faults.length > 0 ? 1 : 0;
+    return faults.length > 0 ? 1 : code;
   },
 };
 

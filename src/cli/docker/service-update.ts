@@ -34,7 +34,8 @@ export const serviceRollback: DockerCommand = {
   usage: "service rollback [OPTIONS] SERVICE",
   help: `Revert changes to a service's configuration
 
-Without --to it returns to what stood before the last change. The cluster keeps the last ten versions:
+Without --to it undoes the last change, and skips versions that never became healthy.
+The cluster keeps the last ten versions:
 
     $ kvorum service versions web
     $ kvorum service rollback --to 3 web`,
@@ -73,5 +74,8 @@ async function changeService({ flags, api, terminal }: DockerCall, { service, na
   });
   for (const warning of listIn(updated, "Warnings")) terminal.error(String(warning));
   terminal.print(name);
-  return flags.bool("detach") ? 0 : awaitService(api, id, flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal, { isRollback });
+  const previousRun = numberIn(service, "JobStatus.JobIteration.Index");
+  return flags.bool("detach")
+    ? 0
+    : awaitService(api, id, flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal, { isRollback, previousRun });
 }

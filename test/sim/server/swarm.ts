@@ -3,6 +3,7 @@ import { createOrchestrator } from "../../../src/orchestrator/index.ts";
 import { hasEnded, isWanted } from "../../../src/orchestrator/plan/index.ts";
 import type { OrchestratorFactory } from "../../../src/server/index.ts";
 import type { SwarmView } from "../../../src/state/index.ts";
+import { SlotInvariants } from "../../orchestrator/chaos/slot-invariants.ts";
 import { type Behaviour, FakeNode } from "../../orchestrator/support/fake-node.ts";
 import { type Answer, ask } from "../ask.ts";
 import type { SimRandom } from "../engine/random.ts";
@@ -14,6 +15,8 @@ const USERS_EVERY_MS = 250;
 const AGENT_EVERY_MS = 100;
 const CALL_TIMEOUT_MS = 5_000;
 const SERVICES = 4;
+/** The service whose replicas have local volumes. */
+const STATEFUL = "svc0";
 const MOST_REPLICAS = 5;
 const WRITE = { datacenter: "", token: "" };
 const READ = { ...WRITE, consistency: "stale", maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" } as const;
@@ -64,6 +67,7 @@ export class Swarm {
   readonly #wishes = new Map<string, Wish>();
   readonly #nodes = new Map<ServerPlace, FakeNode>();
   readonly #asked = new Set<string>();
+  readonly #slots = new SlotInvariants();
   #unruly = true;
 
   constructor(scheduler: Scheduler, random: SimRandom, of: { readonly places: readonly ServerPlace[]; readonly leader: () => ServerPlace | undefined }) {
@@ -115,7 +119,12 @@ export class Swarm {
 
   async #change(place: ServerPlace, name: string, replicas: number | undefined): Promise<Answer<EngineResponse>> {
     if (replicas === undefined) return this.#request(place, `DELETE /services/${name}`);
-    const spec = { Name: name, TaskTemplate: { ContainerSpec: { Image: "app:1" }, RestartPolicy: { Delay: 0 } }, Mode: { Replicated: { Replicas: replicas } } };
+    const Mounts = name === STATEFUL ? [{ Type: "volume", Source: "data-{{.Task.Slot}}", Target: "/data" }] : [];
+    const spec = {
+      Name: name,
+      TaskTemplate: { ContainerSpec: { Image: "app:1", Mounts }, RestartPolicy: { Delay: 0 } },
+      Mode: { Replicated: { Replicas: replicas } },
+    };
     const found = await this.#request(place, `GET /services/${name}`);
     const version = (found.output?.body as { readonly Version?: { readonly Index: number } } | undefined)?.Version?.Index;
     return version === undefined
@@ -131,14 +140,24 @@ export class Swarm {
 
   /** An agent for ever: it is admitted, takes up its work, and reports. What runs in its containers outlives it. */
   async #work(place: ServerPlace): Promise<void> {
-    for (;;) {
+    for (let index = 0; ; ) {
       await this.#scheduler.sleep(AGENT_EVERY_MS);
       const node = this.#nodes.get(place) ?? (await this.#admit(place));
       if (node === undefined) continue;
       const { output } = await this.#ask(place, async (backend) => backend.call("Swarm.Assignments", { nodeId: node.id, options: READ }));
-      const report = output?.value.node === undefined ? undefined : node.step(output.value.tasks, this.#scheduler.now);
+      // Like a real agent, it never acts on assignments that are older than the last ones.
+      if (output?.value.node === undefined || output.meta.index < index) continue;
+      index = output.meta.index;
+      const report = node.step(output.value.tasks, this.#scheduler.now);
+      if (report !== undefined) this.#checkSlots();
       if (report !== undefined) await this.#ask(place, async (backend) => backend.call("Swarm.Report", { report, options: WRITE }));
     }
+  }
+
+  #checkSlots(): void {
+    const view = this.#leader()?.state?.swarm.view();
+    const violation = view && this.#slots.check(view, this.#nodes.values());
+    if (violation !== undefined) this.#scheduler.fail("slots", violation);
   }
 
   async #admit(place: ServerPlace): Promise<FakeNode | undefined> {

@@ -27,6 +27,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "restore/keep": [2, "reject"],
 
   // Cluster
+  "clusters/retainedBindings": [2, "keep"],
   "clusters/restricted": [2, "reject"],
 
   // Nodes

@@ -218,6 +218,33 @@ describe("failover of a slot with a mount", () => {
   }
 });
 
+describe("a service that is removed and created again", () => {
+  async function recreate(swarm: ApiSwarm, TaskTemplate: TaskSpec): Promise<{ readonly running: string; readonly warnings: string }> {
+    await swarm.got("DELETE /services/db");
+    await swarm.run(500);
+    const { ID, Warnings } = await swarm.got("POST /services/create", { Name: "db", TaskTemplate });
+    await swarm.run(1_000);
+    return { running: swarm.running(String(ID)).join(), warnings: String(Warnings ?? "") };
+  }
+
+  it("returns to the node of its volume", async () => {
+    await using swarm = await startDatabase();
+    assert.deepEqual(await recreate(swarm, template("db:2")), { running: "1@n1", warnings: "" });
+  });
+
+  it("is placed freely if it uses another volume", async () => {
+    await using swarm = await startDatabase();
+    assert.match((await recreate(swarm, template("db:2", {}, { ...DATA, Source: "other" }))).running, /^1@n[23]$/);
+  });
+
+  it("warns if its constraints exclude that node", async () => {
+    await using swarm = await startDatabase();
+    const { running, warnings } = await recreate(swarm, template("db:2", { Placement: { Constraints: ["node.id==n3"] } }));
+    assert.equal(running, "1@n3");
+    assert.match(warnings, /left volume data on nodes that cannot run this one: n1/);
+  });
+});
+
 describe("releasing a slot", () => {
   it("starts it on another node, where it stays when the old node returns", async () => {
     await using swarm = await startDatabase();

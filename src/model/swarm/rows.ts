@@ -25,6 +25,8 @@ export interface ClusterRow extends Row {
   readonly unlockKey: string;
   /** Agents whose nodes were removed, by their ids, with the time: they are no nodes again until they join with a token. */
   readonly removedAgents?: Readonly<Record<string, number>>;
+  /** Where the volumes of removed services are, newest first. */
+  readonly retainedBindings?: readonly RetainedBindings[];
   /** Only root and the agent's user on a manager, or an ACL token, may administer the cluster. */
   readonly restricted?: boolean;
 }
@@ -150,6 +152,13 @@ export interface VolumeBinding {
   readonly hostname: string;
   /** The binding supersedes the placement of tasks created at or before this store index. */
   readonly index: number;
+}
+
+/** The bindings of a removed service, for a service that is created under the same name. */
+export interface RetainedBindings {
+  readonly serviceName: string;
+  readonly volumes: readonly string[];
+  readonly bindings: Readonly<Record<string, VolumeBinding>>;
 }
 
 export interface JobRun {

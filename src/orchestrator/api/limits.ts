@@ -16,3 +16,5 @@ export const MAX_WARNINGS = 10;
 export const MAX_REMOVED_AGENTS = 1_000;
 /** Rows of a list that are written as JSON in one step, well within a millisecond. */
 export const LIST_CHUNK_ROWS = 16;
+/** Slot bindings of removed services that the cluster row holds, about 150 bytes each. */
+export const MAX_RETAINED_BINDINGS = 1_000;

@@ -1,5 +1,6 @@
 export { allocateNetwork } from "./allocate-network.ts";
 export { type Constraint, parseConstraint } from "./constraint.ts";
+export { constraintTest } from "./constraint-match.ts";
 export { withoutTimes } from "./draft.ts";
 export * from "./labels.ts";
 export type { Networks } from "./networks.ts";
@@ -13,6 +14,6 @@ export { scheduleOf } from "./schedule.ts";
 export { groupBySlot } from "./service-tasks.ts";
 export { haveSameWorkload } from "./spec-changes.ts";
 export { hasEnded, isRunning, isWanted, rank } from "./states.ts";
-export { describeNode, findDataNode, isStateful } from "./volumes.ts";
+export { describeNode, findDataNode, isStateful, listLocalVolumes } from "./volumes.ts";
 export { explain, type Subject } from "./why/explain.ts";
 export { explainPort } from "./why/port.ts";

@@ -28,14 +28,14 @@ function isLocalVolume({ Type, Source = "", VolumeOptions }: Mount): boolean {
 }
 
 /** Reports whether a task must run on the node that holds its slot's data. */
-export function needsSlotData(service: ServiceRow, task: Pick<TaskRow, "slot" | "spec">): boolean {
+export function needsSlotData(service: Pick<ServiceRow, "spec">, task: Pick<TaskRow, "slot" | "spec">): boolean {
   // The slot of a global task is its node.
   if (task.slot === 0 || task.spec.ContainerSpec?.Mounts === undefined) return false;
   return wordIn(service.spec, VOLUMES_LABEL) !== "cache" && listLocalVolumes(task.spec).length > 0;
 }
 
 /** Reports whether the tasks that a service creates now are bound to nodes. */
-export function isStateful(service: ServiceRow): boolean {
+export function isStateful(service: Pick<ServiceRow, "spec">): boolean {
   return needsSlotData(service, { slot: 1, spec: service.spec.TaskTemplate });
 }
 

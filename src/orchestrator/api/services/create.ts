@@ -9,6 +9,7 @@ import { forVersion, withNetworks, withPullOptions } from "./given.ts";
 import { checkLabels } from "./labels.ts";
 import { checkPorts } from "./ports.ts";
 import { checkProcessOptions } from "./process-options.ts";
+import { inheritBindings } from "./retained-bindings.ts";
 import { serviceSpecOf } from "./spec.ts";
 
 /** `POST /services/create` */
@@ -30,8 +31,10 @@ export const createService: Handler = async (call) => {
   if (view.idOf("services", spec.Name) !== undefined) {
     throw refusal("AlreadyExists", `name conflicts with an existing object: service ${spec.Name} already exists`);
   }
+  const inherited = inheritBindings(view, spec);
+  told.push(...inherited.warnings);
   const id = newSwarmId(context.platform.random);
-  await write(call, { table: "services", seen: 0, put: newService(id, spec, context.platform.clock.wall()) });
+  await write(call, { table: "services", seen: 0, put: { ...newService(id, spec, context.platform.clock.wall()), ...inherited.row } });
   return answer(201, { ID: id, ...(told.length === 0 ? {} : { Warnings: told }) });
 };
 

@@ -7,6 +7,7 @@ import { parseBool } from "../query.ts";
 import { findService, rowsOf } from "../references.ts";
 import { withDefaults } from "./defaults.ts";
 import { isOlder } from "./given.ts";
+import { retainBindings } from "./retained-bindings.ts";
 
 const FILTERS = ["id", "label", "mode", "name", "runtime"];
 
@@ -38,8 +39,8 @@ export const inspectService: Handler = ({ view, query, id }) => {
 
 /** `DELETE /services/{id}` */
 export const removeService: Handler = async (call) => {
-  const { id, modifyIndex } = findService(call.view, call.id);
-  await write(call, { table: "services", seen: modifyIndex, delete: id });
+  const service = findService(call.view, call.id);
+  await write(call, { table: "services", seen: service.modifyIndex, delete: service.id }, ...retainBindings(call.view, service));
   return EMPTY;
 };
 

@@ -65,7 +65,8 @@ export class RealProcesses implements Processes {
         reject(new KvorumError("unavailable", `fork/exec ${program}: ${wordsOf(error)}`, { cause: error }));
       });
       // What it left running in the background may hold the streams open; that is let live, and not waited for unless all output is wanted.
-      if (onOutput === undefined) child.on("exit", () => setTimeout(letGo, PROCESS_LINGER_MS).unref());
+      // After a stall, timers run before pending I/O. setImmediate lets the pipes be read first.
+      if (onOutput === undefined) child.on("exit", () => setTimeout(() => setImmediate(letGo), PROCESS_LINGER_MS).unref());
       child.on("close", (code) => {
         timer?.[Symbol.dispose]();
         watched[Symbol.dispose]();

@@ -124,4 +124,14 @@ describe("networking on hosts upgraded from the previous release", { timeout: 60
     assert.equal(await first.engine("network", "inspect", "-f", "{{.Driver}} {{.Options.parent}}", "lan"), "macvlan eth0");
     assert.match(await first.engine("exec", id, "busybox", "ip", "addr", "show", "eth0"), /inet 192\.0\.2\./);
   });
+
+  step("keeps tasks off a node that cannot carry overlay networks, and gives the reason", async (first, second) => {
+    await second.stopAgent();
+    await second.command("sh", "-c", 'mount --bind /bin/false "$(command -v bridge)"');
+    await second.startAgent();
+    await until("both nodes are ready", async () => (await first.docker("node", "ls", "--format", "{{.Status}}")) === "Ready\nReady", TIMEOUT_MS);
+    await first.docker("service", "create", "-d", "--no-resolve-image", "--name", "far", "--constraint", "node.hostname==h2", "--network", "back", ...SERVER);
+    const status = (): Promise<string> => first.docker("service", "ps", "--no-trunc", "--format", "{{.CurrentState}} {{.Error}}", "far");
+    await until("the task is pending", async () => /^Pending.*Overlay networks are unavailable/m.test(await status()), TIMEOUT_MS);
+  });
 });

@@ -113,10 +113,11 @@ inNamespace("the rules for published ports repair themselves", { file: import.me
       });
     }
 
-    it("lets DOCKER-USER block a published port", async () => {
-      shell("iptables -A DOCKER-USER -p tcp -m conntrack --ctorigdstport 8080 -j DROP");
-      assert.equal(await connects("client", "10.9.1.1", 8080), false);
-      shell("iptables -F DOCKER-USER");
+    it("lets DOCKER-USER block a published port", async (t) => {
+      t.after(() => shell("iptables -w -F DOCKER-USER"));
+      shell("iptables -w -A DOCKER-USER -p tcp -m conntrack --ctorigdstport 8080 -j DROP");
+      const connected = await connects("client", "10.9.1.1", 8080);
+      assert.equal(connected, false, connected ? shell("iptables-save -c; conntrack -L") + log.join("") : "");
     });
 
     it("lets only nodes reach a task's own port, and anyone its published and host-mode ports", async () => {

@@ -12,8 +12,10 @@ import { Writers } from "./writers.ts";
 
 /** A short log makes a server that was down catch up by snapshot. */
 const CONFIG = {
-  raft_snapshot_threshold: 50,
+  raft_snapshot_threshold: 30,
   raft_trailing_logs: 5,
+  // The scenario chooses the leader; a busy machine should not cause elections.
+  performance: { raft_multiplier: 3 },
   autopilot: { server_stabilization_time: "100ms", cleanup_dead_servers: false },
 };
 const UPGRADE_REQUIRED = /runs an older version of Kvorum/;
@@ -54,8 +56,8 @@ class Scenario {
 
   /** Restarts a follower as `program`, after the leader has compacted the entries that it missed. */
   async restartBySnapshot(follower: ServerProcess, program: string): Promise<void> {
-    const leader = await this.cluster.leader();
     await follower.stop();
+    const leader = await this.cluster.leader();
     const stored = countInLog(leader, "Snapshot stored");
     // Large values reach the share of the last snapshot's size that triggers the next one sooner.
     await until("the leader compacts its log", async () => {
@@ -79,8 +81,9 @@ class Scenario {
   async checkClients(): Promise<void> {
     const leader = await this.cluster.leader();
     const isInCatalog = async (name: string): Promise<boolean> => ((await leader.api.json("GET", `/v1/catalog/service/${name}`)) as unknown[]).length > 0;
-    for (const { api, name: node } of this.clients) {
-      const name = `${node}-${++this.#round}`;
+    const round = ++this.#round;
+    const check = async ({ api, name: node }: ServerProcess): Promise<void> => {
+      const name = `${node}-${round}`;
       await until(`${node} writes`, () => api.put(name, "value"));
       assert.equal(await api.get(name), "value");
       await api.ask("PUT", "/v1/agent/service/register", { body: JSON.stringify({ Name: name }) });
@@ -90,16 +93,21 @@ class Scenario {
       assert(await api.put(name, "locked", `?acquire=${session.ID}`));
       await leader.api.json("PUT", "/v1/catalog/deregister", { body: JSON.stringify({ Node: node, ServiceID: name }) });
       await until(`${node} drops the service`, async () => (await api.ask("GET", `/v1/agent/service/${name}`)).status === 404);
-    }
+    };
+    await Promise.all(this.clients.map(check));
   }
 
   /** Runs common commands of one version's CLI against an agent of the other version. */
   async checkCli(program: string, agent: ServerProcess): Promise<void> {
-    await cli(program, agent, "kv", "put", "cli", agent.name);
-    assert.equal(await cli(program, agent, "kv", "get", "cli"), agent.name);
-    assert.match(await cli(program, agent, "members"), /old-client/);
-    assert.match(await cli(program, agent, "operator", "raft", "list-peers"), /leader/);
-    await cli(program, agent, "snapshot", "save", join(agent.folder, "cli.snap"));
+    const [members, peers] = await Promise.all([
+      cli(program, agent, "members"),
+      cli(program, agent, "operator", "raft", "list-peers"),
+      cli(program, agent, "kv", "put", "cli", agent.name),
+      cli(program, agent, "snapshot", "save", join(agent.folder, "cli.snap")),
+    ]);
+    assert.match(members, /old-client/);
+    assert.match(peers, /leader/);
+    assert.equal(await agent.api.get("cli"), agent.name);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -46,6 +46,7 @@ export function validate(
   for (const cidr of from.strings("http_config.allow_write_http_from")) {
     if (parseCidr(cidr) === undefined) from.errors.push(`allow_write_http_from: invalid cidr: ${cidr}`);
   }
+  checkResponseHeaders(from);
   checkKey(from.string("encrypt"));
   checkSections(from);
   checkDefinitions(from);
@@ -178,4 +179,16 @@ function base64Fault(text: string): number | undefined {
   const padding = text.slice(sound);
   if (padding === "" || (/^={1,2}$/.test(padding) && text.length % 4 === 0)) return text.length % 4 === 0 ? undefined : sound - (sound % 4);
   return sound;
+}
+
+/** Reports the names in `http_config.response_headers` that would make every response invalid. */
+function checkResponseHeaders(from: Reader): void {
+  const setting = "http_config.response_headers";
+  for (const name of Object.keys(from.stringMap(setting))) {
+    if (!/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/.test(name)) {
+      from.errors.push(`${setting}: ${JSON.stringify(name)} is not a valid header name: use ASCII letters, digits and hyphens`);
+    } else if (/^(content-length|transfer-encoding|trailer)$/i.test(name)) {
+      from.errors.push(`${setting}: ${name} cannot be configured, because it depends on the response body`);
+    }
+  }
 }

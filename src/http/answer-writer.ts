@@ -3,6 +3,7 @@ import { type Clock, httpDate } from "../platform/index.ts";
 import { type Answer, laidOut } from "./answer.ts";
 import type { HttpContext } from "./context.ts";
 import { zippedOnce } from "./gzip.ts";
+import { formatHeaderLines } from "./header-value.ts";
 import { KEPT_LISTS_BYTES } from "./limits.ts";
 
 /** An answer as it goes out. A short body is part of `head`. */
@@ -22,12 +23,12 @@ type Made = Written | Promise<Written> | undefined;
 
 /** Makes bytes of answers: once for all in a row who are answered the same, as those are who waited for one change. */
 export class AnswerWriter {
-  readonly #extraHeaders: readonly string[];
+  readonly #extraHeaders: string;
   readonly #date: HttpDate;
   #last: { readonly answer: Answer; readonly manner: Manner; readonly date: string; readonly made: Made } | undefined;
 
   constructor({ routeContext, responseOptions }: HttpContext) {
-    this.#extraHeaders = responseOptions.extraHeaders;
+    this.#extraHeaders = formatHeaderLines(responseOptions.extraHeaders);
     this.#date = new HttpDate(routeContext.platform.clock);
   }
 
@@ -50,8 +51,8 @@ export class AnswerWriter {
     if (zip) return this.#zipped(answer, text);
     if (text instanceof Uint8Array) return { head: this.#head(answer, text.length, ""), body: text };
     const bytes = Buffer.byteLength(text);
-    const head = this.#headText(answer, bytes, "");
-    return { head: Buffer.from(head + text, bytes === text.length ? "latin1" : "utf8"), body: undefined };
+    if (bytes !== text.length) return { head: this.#head(answer, bytes, ""), body: Buffer.from(text) };
+    return { head: Buffer.from(this.#headText(answer, bytes, "") + text, "latin1"), body: undefined };
   }
 
   #zipped(answer: Answer, text: string | Uint8Array): Made {
@@ -70,9 +71,7 @@ export class AnswerWriter {
     if (encoding !== "") head += `Content-Encoding: ${encoding}\r\n`;
     if (answer.contentType !== "") head += `Content-Type: ${answer.contentType}\r\n`;
     head += "Vary: Accept-Encoding\r\n";
-    for (const headers of [answer.headers, this.#extraHeaders]) {
-      for (let at = 0; at < headers.length; at += 2) head += `${headers[at]}: ${headers[at + 1]}\r\n`;
-    }
+    head += formatHeaderLines(answer.headers) + this.#extraHeaders;
     return `${head}Content-Length: ${bytes}\r\nDate: ${this.#date.text}\r\n\r\n`;
   }
 }

@@ -1,8 +1,6 @@
 import type { Socket } from "node:net";
 import type { Answer } from "./answer.ts";
 import { AnswerWriter, type Manner, type Written } from "./answer-writer.ts";
-import { logFinished } from "./api-handler.ts";
-import { audit } from "./audit.ts";
 import { Call, type CallSource } from "./call.ts";
 import { askHalfOpen, letterOfHead } from "./connections.ts";
 import type { HttpContext } from "./context.ts";
@@ -10,6 +8,7 @@ import { EXPRESS_BACKLOG_BYTES, HEAD_TIMEOUT_MS } from "./limits.ts";
 import { withPlainHead } from "./plain-head.ts";
 import { type PlainHeaders, type PlainRequest, readPlain, withPlainLine } from "./plain-request.ts";
 import { Query } from "./query.ts";
+import { recordRequest } from "./request-log.ts";
 import { resolve } from "./resolve.ts";
 import type { Route } from "./route.ts";
 import { failed, runCollected } from "./run.ts";
@@ -201,10 +200,7 @@ class ExpressConnection implements CallSource {
       } catch (error) {
         sending = this.#send(failed(error, call, routeContext), { ...manner, pretty: false }); // nothing was sent: the text could not be made
       }
-      const tookMs = routeContext.platform.clock.now() - began;
-      this.#context.timers.observe(resolved.endpoint, call.method, tookMs);
-      audit(call, answer.status, routeContext);
-      if (routeContext.log.wants?.("debug") === true) logFinished(this, tookMs, this.#context);
+      recordRequest(resolved.endpoint, call, answer.status, began, this.#context);
       if (sending === undefined) this.#next();
       else void sending.then(() => this.#next());
     });

@@ -1,10 +1,16 @@
-import type { IncomingMessage, ServerResponse } from "node:http";
+import type { ServerResponse } from "node:http";
+import type { Context } from "koa";
 import { passBugs } from "../base/assert.ts";
+import type { Logger } from "../platform/index.ts";
 import { type Answer, type Flow, laidOut } from "./answer.ts";
 import { saidAhead } from "./connections.ts";
 import { acceptsGzip, zippedOnce } from "./gzip.ts";
+import { encodeHeaderValue } from "./header-value.ts";
 import { createStreamCompressor, sendLive } from "./live-response.ts";
 import { hasSuccessor } from "./turns.ts";
+
+const EMPTY_BODY = Buffer.alloc(0);
+const HTML_ENTITIES: Readonly<Record<string, string>> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&#34;", "'": "&#39;" };
 
 /** How answers of this server look besides their content. */
 export interface ResponseOptions {
@@ -12,75 +18,75 @@ export interface ResponseOptions {
   readonly extraHeaders: readonly string[];
 }
 
-/** Sends the answer of an endpoint: laid out when `pretty`, compressed when the client takes it. */
-export function sendAnswer(
-  answer: Answer,
-  request: IncomingMessage,
-  response: ServerResponse,
-  how: { readonly pretty: boolean; readonly responseOptions: ResponseOptions },
-): void {
-  const body = laidOut(answer, how.pretty);
-  const zip = body !== undefined && acceptsGzip(request.headers["accept-encoding"]);
-  const head = headOf(answer, zip, how.responseOptions);
-  if (body === undefined) {
-    finish(request, response, answer.status, head, undefined);
-  } else if (typeof body === "string" || body instanceof Uint8Array) {
-    if (zip) sendZipped(body, request, response, { status: answer.status, head });
-    else finish(request, response, answer.status, head, body);
+interface SendContext {
+  readonly responseOptions: ResponseOptions;
+  readonly routeContext: { readonly log: Logger };
+}
+
+/** Sets the response of an API route, indented if `pretty` and compressed if the client accepts gzip. */
+export async function setAnswer(ctx: Context, answer: Answer, pretty: boolean, { responseOptions, routeContext }: SendContext): Promise<void> {
+  let body = laidOut(answer, pretty);
+  const zip = body !== undefined && acceptsGzip(ctx.get("Accept-Encoding"));
+  if (zip && (typeof body === "string" || body instanceof Uint8Array) && body.length > 0) body = await zippedOnce(body);
+  if (zip) ctx.set("Content-Encoding", "gzip");
+  if (answer.contentType !== "") ctx.set("Content-Type", answer.contentType);
+  ctx.set("Vary", "Accept-Encoding");
+  appendHeaders(ctx, answer.headers);
+  appendHeaders(ctx, responseOptions.extraHeaders);
+  if (body === undefined || typeof body === "string" || body instanceof Uint8Array) return setResponse(ctx, answer.status, {}, body);
+  ctx.status = answer.status;
+  if (ctx.res.destroyed) return;
+  // Streams write to the response themselves: they send their headers before the first chunk, and
+  // measure the client's backlog on the socket.
+  ctx.respond = false;
+  writeHead(ctx.res, routeContext.log);
+  ctx.res.write(EMPTY_BODY); // `flushHeaders` would encode the header bytes as UTF-8 a second time.
+  if ("chunks" in body) void sendFlow(body, ctx.res, zip);
+  else sendLive(body, ctx.res, zip);
+}
+
+/** Sets a complete response. Unlike Koa's default, it has no `Content-Type` unless one was set. */
+export function setResponse(ctx: Context, status: number, headers: Record<string, string> = {}, body: string | Uint8Array = EMPTY_BODY): void {
+  ctx.status = status;
+  ctx.set(headers);
+  const hasType = ctx.res.hasHeader("Content-Type");
+  // Always a buffer: Node would write the headers in the encoding of a string body.
+  ctx.body = typeof body === "string" ? Buffer.from(body) : Buffer.from(body.buffer, body.byteOffset, body.byteLength);
+  if (!hasType) ctx.remove("Content-Type");
+}
+
+/** Sets a 301 response that matches Go's: only GET and HEAD get a link in the body. */
+export function setRedirect(ctx: Context, location: string): void {
+  if (ctx.method !== "GET" && ctx.method !== "HEAD") return setResponse(ctx, 301, { Location: location });
+  const href = location.replace(/[&<>"']/g, (character) => HTML_ENTITIES[character] ?? character);
+  setResponse(ctx, 301, { "Content-Type": "text/html; charset=utf-8", Location: location }, `<a href="${href}">Moved Permanently</a>.\n\n`);
+}
+
+/** Adds alternating header names and values to the response. */
+export function appendHeaders(ctx: Context, headers: readonly string[]): void {
+  for (let at = 0; at < headers.length; at += 2) ctx.res.appendHeader(headers[at] ?? "", encodeHeaderValue(headers[at + 1] ?? ""));
+}
+
+/**
+ * Finalizes the status line and headers as Go's server does: `Connection` appears only if it differs
+ * from the protocol's default, and an HTTP/1.0 request gets an HTTP/1.0 response.
+ */
+export function writeHead(response: ServerResponse, log: Logger): void {
+  if (response.headersSent) return;
+  const { socket, httpVersionMinor } = response.req;
+  if (socket.readableEnded && !hasSuccessor(response)) response.shouldKeepAlive = false;
+  if (httpVersionMinor === 1 && response.shouldKeepAlive && !response.hasHeader("Connection")) response.removeHeader("Connection");
+  response.writeHead(response.statusCode);
+  const bytesSent = saidAhead(response);
+  if (httpVersionMinor !== 0 && bytesSent === 0) return;
+  // Node has no public API for changing the status line.
+  if ("_header" in response && typeof response._header === "string") {
+    const head = httpVersionMinor === 0 ? response._header.replace(/^HTTP\/1\.1/, "HTTP/1.0") : response._header;
+    response._header = head.slice(bytesSent);
   } else {
-    writeHead(request, response, answer.status, head);
-    response.flushHeaders();
-    if ("chunks" in body) void sendFlow(body, response, zip);
-    else sendLive(body, response, zip);
+    log.warn("Cannot adjust the status line for an HTTP/1.0 or half-closed client on this version of Node");
+    if (bytesSent > 0) response.destroy();
   }
-}
-
-/** Head and body in one go, with a length. */
-export function finish(request: IncomingMessage, response: ServerResponse, status: number, head: string[], body: string | Uint8Array | undefined): void {
-  head.push("Content-Length", body === undefined ? "0" : String(typeof body === "string" ? Buffer.byteLength(body) : body.byteLength));
-  writeHead(request, response, status, head);
-  response.end(body);
-}
-
-function headOf(answer: Answer, zip: boolean, responseOptions: ResponseOptions): string[] {
-  const head: string[] = [];
-  if (zip) head.push("Content-Encoding", "gzip");
-  if (answer.contentType !== "") head.push("Content-Type", answer.contentType);
-  head.push("Vary", "Accept-Encoding");
-  for (const part of answer.headers) head.push(part);
-  for (const part of responseOptions.extraHeaders) head.push(part);
-  return head;
-}
-
-/** Node names the connection's fate in every answer; Go does so only where it is not the version's default. */
-function writeHead(request: IncomingMessage, response: ServerResponse, status: number, head: string[]): void {
-  if (request.socket.readableEnded && !hasSuccessor(response)) response.shouldKeepAlive = false; // nothing more will be asked here
-  if (request.httpVersionMinor === 1 && response.shouldKeepAlive && !head.includes("Connection")) response.removeHeader("Connection");
-  response.writeHead(status, head);
-  const said = saidAhead(response);
-  if (request.httpVersionMinor === 0 || said > 0) changeHead(response, (made) => (request.httpVersionMinor === 0 ? inOldVersion(made) : made).slice(said));
-}
-
-/** Node writes `HTTP/1.1` whatever was asked; Go answers 1.0 in 1.0. */
-function inOldVersion(head: string): string {
-  return head.replace(/^HTTP\/1\.1/, "HTTP/1.0");
-}
-
-/** The head is still to be sent when it has just been made. */
-function changeHead(response: ServerResponse, change: (head: string) => string): void {
-  const made: { _header?: unknown } = response as unknown as { _header?: unknown }; // not in Node's types; left alone if it is not as expected
-  if (typeof made._header === "string") made._header = change(made._header);
-}
-
-function sendZipped(
-  body: string | Uint8Array,
-  request: IncomingMessage,
-  response: ServerResponse,
-  { status, head }: { readonly status: number; readonly head: string[] },
-): void {
-  const zipped = body.length === 0 ? undefined : zippedOnce(body);
-  if (zipped instanceof Promise) zipped.then((bytes) => finish(request, response, status, head, bytes)).catch((error: unknown) => breakOff(response, error));
-  else finish(request, response, status, head, zipped);
 }
 
 /** An answer that breaks off in the middle ends its connection: the client must not take half for the whole. */

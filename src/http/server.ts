@@ -1,22 +1,22 @@
-import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerOptions, type ServerResponse } from "node:http";
+import { createServer, type IncomingMessage, type Server, type ServerOptions, type ServerResponse } from "node:http";
 import { Server as SecureServer } from "node:https";
 import type { Socket } from "node:net";
-import { assert, passBugs } from "../base/assert.ts";
+import { assert } from "../base/assert.ts";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import { formatAddress, type HostPort, keepAlive, listenAtPath, parseAddress, type SocketAccess } from "../platform/index.ts";
-import { serveRaw } from "./api-handler.ts";
+import { createApp } from "./app.ts";
 import { type HttpContext, httpContext } from "./context.ts";
 import { MethodNotAllowedError } from "./errors.ts";
 import { FastPath } from "./fast-path.ts";
-import { headFault } from "./head.ts";
+import { formatHeaderLines } from "./header-value.ts";
 import { CLOSE_GRACE_MS, DEFAULT_HANDSHAKE_TIMEOUT_MS, HEAD_TIMEOUT_MS, MAX_HEAD_BYTES, REQUEST_TIMEOUT_MS, TIMEOUT_CHECK_MS } from "./limits.ts";
 import type { HttpOptions, HttpServer } from "./ports.ts";
 import { resolve } from "./resolve.ts";
 import { type HttpsOptions, rejectPlainHttp, tlsOptionsOf, useTlsOptions } from "./secure.ts";
-import { finish } from "./send.ts";
+import { writeHead } from "./send.ts";
 import { OpenConnections } from "./surviving-connections.ts";
 import { Turns } from "./turns.ts";
-import { onClientError, refuse } from "./wire.ts";
+import { onClientError } from "./wire.ts";
 
 /** Opens the HTTP API on every address. Rejects with code `unavailable` when an address is taken or not ours. */
 export async function startHttp(options: HttpOptions): Promise<HttpServer> {
@@ -83,34 +83,9 @@ function expressBefore(server: Server | SecureServer, context: HttpContext): Fas
 }
 
 function requestHandler(context: HttpContext): (request: IncomingMessage, response: ServerResponse) => void {
-  let koa: Promise<RequestListener> | undefined;
-  /** The files of the program may have been replaced while it runs. */
-  const withoutPage = (error: unknown, response: ServerResponse): void => {
-    passBugs(error);
-    koa = undefined;
-    context.routeContext.log.error("Cannot load the page", { error: messageOf(error) });
-    finish(response.req, response, 500, ["Content-Type", "text/plain; charset=utf-8"], "Cannot load the page: restart the agent");
-  };
-  // Read when it is first needed: most agents are never asked for a page, and the start is quicker by a tenth of a second without it.
-  const app = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
-    koa ??= import("./koa-handler.ts").then(({ koaDoor }) => koaDoor(context).callback());
-    (await koa)(request, response);
-  };
+  const handle = createApp(context).callback();
   const turns = new Turns(context.routeContext.platform.clock);
-  const serve = (request: IncomingMessage, response: ServerResponse): void => {
-    const fault = headFault(request);
-    if (fault !== undefined) refuse(request, fault);
-    else if (request.url?.startsWith("/v1/") === true) serveRaw(request, response, context);
-    else if (request.url === "*") answerStar(request, response);
-    else app(request, response).catch((error: unknown) => withoutPage(error, response));
-  };
-  return (request, response) => turns.take(request, response, () => serve(request, response));
-}
-
-/** `OPTIONS *` asks the server as a whole; nothing else may be asked of it. */
-function answerStar(request: IncomingMessage, response: ServerResponse): void {
-  if (request.method === "OPTIONS") finish(request, response, 200, [], undefined);
-  else finish(request, response, 400, ["Connection", "close"], undefined);
+  return (request, response) => turns.take(request, response, () => void handle(request, response));
 }
 
 const MANNERS: ServerOptions = {
@@ -156,6 +131,8 @@ function usable<T>(take: () => T): T {
 }
 
 function answering<S extends Server | SecureServer>(server: S, serve: Serve, context: HttpContext): S {
+  const { log } = context.routeContext;
+  if (!("httpAllowHalfOpen" in server)) log.warn("This version of Node may not respond to half-closed HTTP connections");
   Object.assign(server, { httpAllowHalfOpen: true }); // not in Node's types: a client that has ended its sending side is answered
   server.on("request", serve);
   server.on("checkContinue", (request: IncomingMessage, response: ServerResponse) => {
@@ -164,11 +141,13 @@ function answering<S extends Server | SecureServer>(server: S, serve: Serve, con
   });
   server.on("checkExpectation", (request: IncomingMessage, response: ServerResponse) => {
     // Some programs send the header without a value, so that nobody waits to be asked.
-    if (request.headers.expect?.trim() === "") serve(request, response);
-    else finish(request, response, 417, ["Connection", "close"], undefined);
+    if (request.headers.expect?.trim() === "") return serve(request, response);
+    response.statusCode = 417;
+    writeHead(response.setHeader("Connection", "close").setHeader("Content-Length", 0), log);
+    response.end();
   });
   server.on("clientError", (error, socket) => onClientError(error, socket, (method, target) => oddAnswer(method, target, context)));
-  server.on("connect", (request: IncomingMessage, socket) => socket.end(oddAnswer("CONNECT", request.url ?? "", context) ?? notFound()));
+  server.on("connect", (request: IncomingMessage, socket) => socket.end(oddAnswer("CONNECT", request.url ?? "", context) ?? notFound(), "latin1"));
   return server;
 }
 
@@ -178,7 +157,7 @@ function oddAnswer(method: string, target: string, context: HttpContext): string
   if (resolved.kind === "malformed") return undefined;
   if (resolved.kind !== "endpoint") return notFound();
   const { message, allow } = new MethodNotAllowedError(method, resolved.endpoint.allow);
-  const extra = context.responseOptions.extraHeaders.map((part, at) => (at % 2 === 0 ? `${part}: ` : `${part}\r\n`)).join("");
+  const extra = formatHeaderLines(context.responseOptions.extraHeaders);
   return `HTTP/1.1 405 Method Not Allowed\r\nAllow: ${allow}\r\nVary: Accept-Encoding\r\n${extra}Content-Length: ${Buffer.byteLength(message)}\r\nContent-Type: text/plain; charset=utf-8\r\n\r\n${message}`;
 }
 

@@ -1,6 +1,5 @@
-import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
-import { finish } from "./send.ts";
+import type { Context } from "koa";
 
 /** What Go's server says to what it cannot read, before it ends the connection. */
 export function refusal(status = "400 Bad Request"): string {
@@ -8,26 +7,9 @@ export function refusal(status = "400 Bad Request"): string {
 }
 
 /** Ends a connection whose request had a head that could be read, but not understood; `why` when there is more to say. */
-export function refuse(request: IncomingMessage, why?: string): void {
-  request.socket.end(refusal(why === undefined ? undefined : `400 Bad Request: ${why}`));
-}
-
-/** A 301 in Go's words: a link for GET, nothing for other methods. */
-export function sendMoved(location: string, request: IncomingMessage, response: ServerResponse): void {
-  const seen = request.method === "GET" || request.method === "HEAD";
-  const head = seen ? ["Content-Type", "text/html; charset=utf-8", "Location", location] : ["Location", location];
-  finish(request, response, 301, head, seen ? `<a href="${escapeHtml(location)}">Moved Permanently</a>.\n\n` : undefined);
-}
-
-/** An answer without content: an unknown path, a path that is not printable. */
-export function sendBare(status: number, request: IncomingMessage, response: ServerResponse): void {
-  finish(request, response, status, [], undefined);
-}
-
-const HTML: Readonly<Record<string, string>> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&#34;", "'": "&#39;" };
-
-function escapeHtml(text: string): string {
-  return text.replace(/[&<>"']/g, (char) => HTML[char] ?? char);
+export function refuse(ctx: Context, why?: string): void {
+  ctx.respond = false;
+  ctx.socket.end(refusal(why === undefined ? undefined : `400 Bad Request: ${why}`));
 }
 
 const AMBIGUOUS = /^Duplicate Content-Length|can't be present/;
@@ -77,6 +59,6 @@ export function onClientError(
     socket.end(refusal());
     return;
   }
-  socket.write(answer);
+  socket.write(answer, "latin1");
   socket.once("data", () => socket.destroy()); // the parser cannot go on behind its error
 }

@@ -89,6 +89,12 @@ describe("loadConfig", () => {
     assert.ok(Object.isFrozen(config.merged));
   });
 
+  it("rejects response headers that would make every response invalid", async () => {
+    for (const name of ["X Site", "X-Łódź", "X-Site:", "content-length", "Transfer-Encoding"]) {
+      await assert.rejects(server({ http_config: { response_headers: { [name]: "1" } } }), /http_config\.response_headers: /, name);
+    }
+  });
+
   it("turns ports off at -1 and 0", async () => {
     assert.deepEqual((await server({ ports: { http: -1 } })).http.listen, []);
     assert.deepEqual((await server({ ports: { http: 0 } })).http.listen, []);

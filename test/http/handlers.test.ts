@@ -1,13 +1,12 @@
 import assert from "node:assert/strict";
-import { createServer, type RequestListener, type Server } from "node:http";
-import { after, before, describe, it } from "node:test";
-import { serveRaw } from "../../src/http/api-handler.ts";
-import { httpContext } from "../../src/http/context.ts";
-import { koaDoor } from "../../src/http/koa-handler.ts";
+import { before, describe, it } from "node:test";
 import type { Route } from "../../src/http/route.ts";
 import { ROUTES } from "../../src/http/routes/index.ts";
-import { ScriptedBackend, testOptions } from "./scripted-backend.ts";
-import { answersIn, headerOf, oneAnswer, steady, talk } from "./wire-client.ts";
+import { get, start } from "./started.ts";
+import { answersIn, headerOf, statusOf, steady, talk } from "./wire-client.ts";
+
+/** The fast path never serves this request, so it moves the connection to Koa. */
+const LEAVE_FAST_PATH = "GET /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n";
 
 const BODIES: Readonly<Record<string, string>> = {
   "/v1/txn": '[{"KV":{"Verb":"get","Key":"k"}}]',
@@ -16,51 +15,59 @@ const BODIES: Readonly<Record<string, string>> = {
   "/v1/kv/*key": "value",
 };
 
-describe("the two doors", () => {
-  const ports: number[] = [];
-  const servers: Server[] = [];
+async function sendThroughKoa(port: number, request: string): Promise<string> {
+  const { text } = await talk(port, LEAVE_FAST_PATH + request, (received) => answersIn(received).length === 2);
+  return answersIn(text)[1] ?? "";
+}
 
+function decodeHeader(response: string, name: string): string {
+  return Buffer.from(headerOf(response, name) ?? "", "latin1").toString();
+}
+
+describe("the fast path and Koa", () => {
+  let port = 0;
   before(async () => {
-    const context = httpContext(testOptions(new ScriptedBackend()));
-    const app = koaDoor(context).callback();
-    for (const door of [
-      (request, response) => serveRaw(request, response, context),
-      (request, response) => void app(request, response),
-    ] satisfies RequestListener[]) {
-      const server = createServer({ keepAliveTimeout: 0 }, door);
-      await new Promise<void>((done) => server.listen(0, "127.0.0.1", done));
-      const address = server.address();
-      ports.push(typeof address === "object" && address !== null ? address.port : 0);
-      servers.push(server);
-    }
-  });
-  after(() => {
-    for (const server of servers) server.close().closeAllConnections();
+    ({ port } = await start({}, { responseHeaders: { "X-Site": "Kraków – Łódź" } }));
   });
 
   for (const route of ROUTES.filter((one) => !one.path.endsWith("/monitor"))) {
     for (const headers of ["", "Accept-Encoding: gzip\r\n"]) {
-      it(`give the same bytes for ${route.method} ${route.path}${headers === "" ? "" : ", compressed"} (R7)`, async () => {
+      it(`send the same bytes for ${route.method} ${route.path}${headers === "" ? "" : ", compressed"} (R7)`, async () => {
         const request = requestFor(route, headers);
-        const [raw, koa] = await Promise.all(ports.map(async (port) => (await talk(port, request, oneAnswer)).text));
-        assert.ok(raw !== undefined && koa !== undefined);
-        assert.match(raw, /^HTTP\/1\.1 [2-5]\d\d /);
-        assert.equal(steady(koa), steady(raw));
-        assert.equal(answersIn(raw).length, 1);
+        const [{ text }, fromKoa] = await Promise.all([talk(port, request), sendThroughKoa(port, request)]);
+        assert.equal(decodeHeader(text, "x-site"), "Kraków – Łódź", "the request reached an API route");
+        assert.equal(steady(fromKoa), steady(text));
+        assert.equal(answersIn(text).length, 1);
       });
     }
   }
 
-  for (const target of ["/v1/nope", "/v1/kv", "/v1//kv/a", "/v1/kv/%01", "/v1/kv/a?%zz", "/v1/kv/%ff%fe?keys", "/v1/kv/a%2Fb%20c"]) {
-    it(`give the same bytes for ${target}`, async () => {
-      const request = `GET ${target} HTTP/1.1\r\nHost: x\r\n\r\n`;
-      const [raw, koa] = await Promise.all(ports.map(async (port) => (await talk(port, request)).text));
-      assert.equal(steady(koa ?? ""), steady(raw ?? ""));
+  const statuses = { "/v1/nope": 404, "/V1/kv/a": 404, "/v1/status/leader/": 404, "/v1/kv": 301, "/v1//kv/a": 301, "/v1/kv/a?%zz": 500 };
+  for (const [target, status] of Object.entries(statuses)) {
+    it(`respond to ${target} with ${status}`, async () => assert.equal(statusOf(await get(port, target)), status));
+  }
+
+  for (const target of ["/v1/kv/%01", "/v1/kv/%0a", "/v1/kv/%ff%fe?keys", "/v1/kv/a%2Fb%20c", "/v1/%6bv/%25", "http://h:1/v1/kv/a"]) {
+    it(`send the same bytes for ${target}`, async () => {
+      const fromKoa = await sendThroughKoa(port, `GET ${target} HTTP/1.1\r\nHost: x\r\n\r\n`);
+      assert.equal(decodeHeader(fromKoa, "x-site"), "Kraków – Łódź");
+      assert.equal(steady(fromKoa), steady(await get(port, target)));
+    });
+  }
+
+  for (const [value, expected = value] of [["Zürich"], ["Łódź 🙂"], ["a\r\nX-Other: b\0c", "a  X-Other: b c"]] as const) {
+    it(`encode the configured header value ${JSON.stringify(value)} as UTF-8 on one line`, async () => {
+      const server = await start({}, { responseHeaders: { "Content-Disposition": value } });
+      const requests = ["GET /v1/kv/a", "GET /v1/kv/a?index=%C5%81", "GET /v1/kv/a?%zz", "HEAD /v1/kv/a", "GET /v1/snapshot", "ODD /v1/kv/a"];
+      for (const line of requests) {
+        const { text } = await talk(server.port, `${line} HTTP/1.1\r\nHost: x\r\n\r\n`, (received) => received.includes("\r\n\r\n"));
+        assert.equal(decodeHeader(text, "content-disposition"), expected, line);
+      }
     });
   }
 
   it("name the connection's fate only where it is not the version's default, as Go does", async () => {
-    const asked = (version: string, header: string) => talk(ports[0] ?? 0, `GET /v1/status/leader HTTP/${version}\r\nHost: x\r\n${header}\r\n`);
+    const asked = (version: string, header: string) => talk(port, `GET /v1/status/leader HTTP/${version}\r\nHost: x\r\n${header}\r\n`);
     const kept = await asked("1.1", "");
     assert.deepEqual([kept.closed, headerOf(kept.text, "connection")], [false, undefined]);
     const ended = await asked("1.1", "Connection: close\r\n");

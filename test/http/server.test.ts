@@ -36,11 +36,10 @@ describe("startHttp", () => {
     assert.equal(headerOf(await get(port, "/v1/nope"), "x-kit"), undefined);
   });
 
-  it("answers 500 when an answer cannot be written, and serves on", async () => {
-    const unwritable = { toString: () => "1\r\n2" } as unknown as number; // no header may have it
-    const { port } = await start({ "KV.Get": () => ({ value: undefined, meta: { ...META, index: unwritable } }) });
-    assert.equal(statusOf(await get(port, "/v1/kv/a", "Accept-Encoding: gzip\r\nExpect: 100-continue\r\n")), 500);
-    assert.equal(statusOf(await get(port, "/v1/status/peers")), 200);
+  it("replaces line breaks in a route's header value with spaces", async () => {
+    const index = { toString: () => "1\r\n2" } as unknown as number;
+    const { port } = await start({ "KV.Get": () => ({ value: undefined, meta: { ...META, index } }) });
+    for (const headers of ["", "Expect: 100-continue\r\n"]) assert.equal(headerOf(await get(port, "/v1/kv/a", headers), "x-consul-index"), "1  2");
   });
 
   it("takes escaped slashes, dots and unprintable characters for parts of a name, and redirects plain ones", async () => {

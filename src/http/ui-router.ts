@@ -1,0 +1,50 @@
+import { METHODS } from "node:http";
+import Router from "@koa/router";
+import type { Context, Middleware } from "koa";
+import type { RequestState } from "./api-router.ts";
+import { ASSETS, pageOf } from "./page.ts";
+import type { HttpConfig } from "./ports.ts";
+import { setRedirect, setResponse } from "./send.ts";
+import { uiFile } from "./ui-files.ts";
+
+const PLAIN_TEXT = { "Content-Type": "text/plain; charset=utf-8" };
+const PAGE_HEADERS = {
+  "Content-Type": "text/html; charset=utf-8",
+  "Cache-Control": "no-cache",
+  "X-Frame-Options": "DENY",
+  "Referrer-Policy": "no-referrer",
+};
+
+/** Creates the router of the web UI and its redirects. Like Consul's, it accepts any method. */
+export function createUiRouter(config: HttpConfig): Router<RequestState> {
+  const router = new Router<RequestState>({ sensitive: true, strict: true });
+  const route = (path: string, handler: Middleware<RequestState>): void => void router.register(path, METHODS, handler);
+  if (!config.ui) {
+    route("/", (ctx) => setResponse(ctx, 200, PLAIN_TEXT, "Consul Agent"));
+    return router;
+  }
+  const base = config.uiContentPath;
+  // An unknown API path is a 404 even if the UI is mounted at the root.
+  route("/v1/{*rest}", (ctx) => setResponse(ctx, 404));
+  route("/", (ctx) => setRedirect(ctx, base));
+  if (base !== "/") route(base.slice(0, -1), (ctx) => setRedirect(ctx, base));
+  route("/robots.txt", (ctx) => setResponse(ctx, 200, PLAIN_TEXT, "User-agent: *\nDisallow: /\n"));
+  route(`${base}{*directory/}index.html`, (ctx) => setResponse(ctx, 301, { Location: `./${ctx.search}` }));
+  route(`${base}${ASSETS}{*name}`, (ctx) => serveAsset(ctx, ctx.state.target.path.slice(base.length + ASSETS.length)));
+  // The page chooses its view from the URL, so every other path serves the same document.
+  route(`${base}{*view}`, (ctx) => setResponse(ctx, 200, PAGE_HEADERS, pageOf(config, ctx.url.replace(/[?#].*/s, ""))));
+  return router;
+}
+
+function serveAsset(ctx: Context, name: string): void {
+  const file = uiFile(name);
+  if (file === undefined) return setResponse(ctx, 404);
+  ctx.set({
+    "Content-Type": file.type,
+    "Cache-Control": "public, max-age=31536000, immutable",
+    Vary: "Accept-Encoding",
+    "X-Content-Type-Options": "nosniff",
+  });
+  if (/\bgzip\b/.test(ctx.get("Accept-Encoding"))) setResponse(ctx, 200, { "Content-Encoding": "gzip" }, file.zipped);
+  else setResponse(ctx, 200, {}, file.content);
+}

@@ -1,18 +1,14 @@
 import { spawn } from "node:child_process";
-import { write } from "node:fs";
-import { promisify } from "node:util";
-
-/** A socket that `bin/kvorum` has opened to the service manager and kept open for this process. */
-const NOTIFY_FD = "KVORUM_NOTIFY_FD";
+import { passBugs } from "../base/assert.ts";
+import { openUnixDatagramSocket } from "../platform/index.ts";
 
 /**
- * Tells systemd how this process is doing, when it was started by a unit of `Type=notify`; otherwise nothing happens (systemd docs, sd_notify).
+ * Reports the state of this process to systemd if a unit of `Type=notify` started it (sd_notify).
  *
- * Only what the main process itself says counts, unless the unit has `NotifyAccess=all`, and Node opens no datagram sockets of Unix: `bin/kvorum` opens one.
- * Where it cannot, systemd's own `systemd-notify` says it.
+ * If the process cannot send the datagram itself, for example without the optional package koffi,
+ * it runs `systemd-notify`. systemd accepts that only from a unit with `NotifyAccess=all`.
  */
 export class ServiceManager {
-  readonly #socket: number | undefined;
   readonly #env: NodeJS.ProcessEnv | undefined;
   readonly #failed: (error: unknown) => void;
   #stopping = false;
@@ -22,9 +18,8 @@ export class ServiceManager {
   /** Takes what concerns this process alone out of `env`: a program that it starts must not speak in its place. */
   constructor(env: NodeJS.ProcessEnv, failed: (error: unknown) => void) {
     this.#env = env["NOTIFY_SOCKET"] ? { PATH: env["PATH"], NOTIFY_SOCKET: env["NOTIFY_SOCKET"] } : undefined;
-    this.#socket = env[NOTIFY_FD] ? Number(env[NOTIFY_FD]) : undefined;
     this.#failed = failed;
-    for (const name of [NOTIFY_FD, "NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"]) delete env[name];
+    for (const name of ["NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"]) delete env[name];
   }
 
   ready(): void {
@@ -51,9 +46,18 @@ export class ServiceManager {
   #tell(...lines: readonly string[]): void {
     const env = this.#env;
     if (env === undefined) return;
-    const say = (): Promise<unknown> => (this.#socket === undefined ? byProgram(lines, env) : promisify(write)(this.#socket, lines.join("\n")));
-    this.#said = this.#said.then(say).then(() => undefined, this.#failed);
+    this.#said = this.#said.then(() => notify(lines, env)).catch(this.#failed);
   }
+}
+
+async function notify(lines: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
+  try {
+    using socket = await openUnixDatagramSocket(env["NOTIFY_SOCKET"]?.replace(/^@/, "\0") ?? "");
+    if (socket.send(Buffer.from(lines.join("\n"))) === undefined) return;
+  } catch (error) {
+    passBugs(error);
+  }
+  await byProgram(lines, env);
 }
 
 function byProgram(lines: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {

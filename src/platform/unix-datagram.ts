@@ -17,7 +17,8 @@ export async function openUnixDatagramSocket(path: string): Promise<UnixDatagram
   const calls = await systemCalls();
   const fd = calls?.socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK_CLOEXEC, 0) ?? -1;
   if (calls === undefined || fd < 0) throw new KvorumError("unavailable", "unix datagram sockets need Linux and the npm package koffi");
-  const address = Buffer.concat([Buffer.from([AF_UNIX, 0]), Buffer.from(path), Buffer.alloc(1)]);
+  // An abstract name starts with a NUL byte and, unlike a path, has no terminator.
+  const address = Buffer.concat([Buffer.from([AF_UNIX, 0]), Buffer.from(path.startsWith("\0") ? path : `${path}\0`)]);
   return {
     send: (datagram) => (calls.sendto(fd, datagram, datagram.length, MSG_DONTWAIT_NOSIGNAL, address, address.length) < 0 ? calls.fault() : undefined),
     [Symbol.dispose]: () => void calls.close(fd),

@@ -18,7 +18,8 @@ const isThere = (program: string): boolean => spawnSync(program, ["--version"]).
 const LISTENER = `import os, socket, struct, sys
 listener = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
 listener.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
-listener.bind(sys.argv[1])
+listener.bind(sys.argv[1].replace("@", "\\0"))
+open(sys.argv[2], "w").close()
 while True:
     said, extra, _, _ = listener.recvmsg(4096, 1024)
     parts = {kind: data for _, kind, data in extra}
@@ -35,11 +36,11 @@ describe("under systemd", { timeout: 120_000 }, () => {
   after(() => removeFolder(folder));
 
   /** What a service manager at this socket has heard. */
-  async function listen(name: string, t: TestContext): Promise<{ readonly socket: string; heard(): readonly string[] }> {
-    const [socket, log] = [join(folder, name), join(folder, `${name}.log`)];
-    const listener = new RunningProgram({ command: PYTHON, args: ["-c", LISTENER, socket], logFile: log });
+  async function listen(name: string, t: TestContext, prefix = ""): Promise<{ readonly socket: string; heard(): readonly string[] }> {
+    const [socket, log, bound] = [prefix + join(folder, name), join(folder, `${name}.log`), join(folder, `${name}.bound`)];
+    const listener = new RunningProgram({ command: PYTHON, args: ["-c", LISTENER, socket, bound], logFile: log });
     t.after(() => listener.signal("SIGKILL"));
-    await until("somebody listens", () => existsSync(socket));
+    await until("somebody listens", () => existsSync(bound));
     return { socket, heard: () => readFileSync(log, "utf8").split("\n").filter(Boolean) };
   }
 
@@ -72,21 +73,24 @@ describe("under systemd", { timeout: 120_000 }, () => {
     assert.deepEqual(await agent.exited, { code: 0, signal: null }, agent.log());
   });
 
-  it("systemd-notify speaks where no socket was opened at the start, and it is told when that is missing", async (t) => {
-    if (!isThere("systemd-notify") || !isThere(PYTHON)) return cannotRun(t, "systemd-notify and python3 (telling systemd)", { installable: false });
-    const { socket, heard } = await listen("program", t);
-    const faults: unknown[] = [];
-    const env = { PATH: process.env["PATH"], NOTIFY_SOCKET: socket, LANG: "C" };
-    const manager = new ServiceManager(env, (error) => faults.push(error));
+  it("notifies an abstract socket without systemd-notify", async (t) => {
+    if (!isThere(PYTHON)) return cannotRun(t, "python3 (telling systemd)", { installable: false });
+    const { socket, heard } = await listen("abstract", t, "@");
+    const env = { PATH: "/nowhere", NOTIFY_SOCKET: socket, LANG: "C" };
+    const manager = new ServiceManager(env, assert.ifError);
     assert.deepEqual(Object.keys(env), ["PATH", "LANG"]);
     manager.ready();
     await manager.done;
-    await until("it was heard", () => heard().length > 0);
-    assert.match(heard()[0] ?? "", /READY=1/);
-    const lost = new ServiceManager({ PATH: "/nowhere", NOTIFY_SOCKET: "/nowhere" }, (error) => faults.push(error));
-    lost.ready();
-    await lost.done;
-    assert.match(String(faults), /^Error: spawn systemd-notify ENOENT$/);
+    await until("the notification arrives", () => heard().length > 0);
+    assert.deepEqual(heard(), [`${process.pid} READY=1`]);
+  });
+
+  it("falls back to systemd-notify if the datagram fails, and reports its failure", async () => {
+    const errors: unknown[] = [];
+    const manager = new ServiceManager({ PATH: "/nowhere", NOTIFY_SOCKET: join(folder, "missing") }, (error) => errors.push(error));
+    manager.ready();
+    await manager.done;
+    assert.match(String(errors), /^Error: spawn systemd-notify ENOENT$/);
   });
 
   it("nothing is said when nobody asked", async () => {

@@ -2,6 +2,7 @@ import { readFile, stat } from "node:fs/promises";
 import { isIPv4, type Server, type Socket, SocketAddress } from "node:net";
 import { endianness, networkInterfaces } from "node:os";
 import { SO_PEERCRED, SOL_SOCKET } from "./linux.ts";
+import { getSocketFd } from "./socket-fd.ts";
 import { systemCalls } from "./system-calls.ts";
 
 /** The other end of an accepted connection, as far as the operating system can identify it. */
@@ -69,7 +70,7 @@ async function identifyUnixPeer(socket: Socket, path: string): Promise<Connectio
   const file = await stat(path).catch(() => undefined);
   if (file !== undefined && (file.mode & OTHERS_MAY_WRITE) === 0) return { kind: "privileged" };
   const calls = await systemCalls();
-  const fd = (socket as { readonly _handle?: { readonly fd?: number } | null })._handle?.fd ?? -1;
+  const fd = getSocketFd(socket) ?? -1;
   const ucred = Buffer.alloc(12); // pid, uid, gid
   const size = Buffer.alloc(4);
   size.writeUInt32LE(ucred.length);

@@ -1,6 +1,7 @@
 import type { Socket } from "node:net";
 import { KEEPALIVE_AFTER_MS, KEEPALIVE_ALONE_MS, KEEPALIVE_PROBES } from "./limits.ts";
 import { IPPROTO_TCP, SO_KEEPALIVE, SOL_SOCKET, TCP_KEEPCNT, TCP_KEEPIDLE, TCP_KEEPINTVL } from "./linux.ts";
+import { getSocketFd } from "./socket-fd.ts";
 import { type SystemCalls, systemCalls } from "./system-calls.ts";
 
 let calls: SystemCalls | undefined;
@@ -18,12 +19,12 @@ export function keepAlive(socket: Socket): void {
       calls = found;
     });
   }
-  const { _handle: handle } = socket as { readonly _handle?: { readonly fd?: number } | null };
-  if (calls === undefined || typeof handle?.fd !== "number" || handle.fd < 0) {
+  const fd = calls === undefined ? undefined : getSocketFd(socket);
+  if (calls === undefined || fd === undefined) {
     socket.setKeepAlive(true, KEEPALIVE_ALONE_MS);
     return;
   }
-  keepSocketAlive(calls, handle.fd);
+  keepSocketAlive(calls, fd);
 }
 
 /** The same for a socket that is none of Node's. Connections that a listening one accepts have it from there. */

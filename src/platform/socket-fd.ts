@@ -1,0 +1,19 @@
+import type { Socket } from "node:net";
+
+let hasWarned = false;
+
+/**
+ * Returns the file descriptor of a socket, or undefined if it has none. Node has no public API for
+ * this, so the function warns once if the private one disappears.
+ */
+export function getSocketFd(socket: Socket): number | undefined {
+  const { _handle: handle } = socket as { readonly _handle?: { readonly fd?: number } | null };
+  if (typeof handle?.fd === "number") return handle.fd < 0 ? undefined : handle.fd;
+  if (handle !== null && !hasWarned) {
+    hasWarned = true;
+    process.emitWarning(
+      `Node ${process.version} does not expose socket file descriptors: TCP keep-alive uses Node's timing, and Unix socket clients cannot be identified`,
+    );
+  }
+  return undefined;
+}

@@ -1,14 +1,16 @@
-// Loads every part of dist/ and keeps beside it what V8 compiled for that. What functions do when they are called is compiled at each start: that makes no
-// difference to its time. The same source gives the same files: strings hash by a fixed number, and no garbage is collected meanwhile.
+// Writes the V8 code cache of the command line's bundle. The cache covers the code that runs while
+// the agent's modules load. A fixed hash seed and a large young generation make it reproducible.
 //
-//     node OPTIONS compile.mjs PART…
+//     node OPTIONS compile.mjs BUNDLE
 import { join } from "node:path";
 import { setFlagsFromString } from "node:v8";
-import { load, loaded } from "../dist/load.cjs";
+import { load } from "../dist/load.cjs";
 import { putFile } from "./put-file.mjs";
 
-const parts = process.argv.slice(2);
-for (const name of parts) load(name);
-// V8 takes only what it compiled with the options that it has then
-for (const option of ["--hash-seed=0", "--min-semi-space-size=0", "--max-semi-space-size=0"]) setFlagsFromString(option);
-for (const name of parts) putFile(join(import.meta.dirname, "..", "dist", `${name}.v8`), loaded.get(name).script.createCachedData());
+const [name] = process.argv.slice(2);
+const { exports: cli, script } = load(name);
+const terminal = { env: {}, write() {}, print() {}, error() {} };
+for (const command of ["agent", "members"]) await cli.run([command, "-help"], terminal);
+// V8 accepts a cache only under the flags that were set when it was created.
+for (const flag of ["--hash-seed=0", "--min-semi-space-size=0", "--max-semi-space-size=0"]) setFlagsFromString(flag);
+putFile(join(import.meta.dirname, "..", "dist", `${name}.v8`), script.createCachedData());

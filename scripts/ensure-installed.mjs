@@ -89,13 +89,13 @@ function packagesMatch() {
 }
 
 function buildIsFresh() {
-  if (!existsSync(join(root, "dist", "main.js")) || !existsSync(stamp)) return false;
+  if (!existsSync(join(root, "dist", "main.cjs")) || !existsSync(stamp)) return false;
   const built = statSync(stamp).mtimeMs;
   const inputs = [
     "package.json",
     "package-lock.json",
     "bin/kvorum",
-    ...["build.mjs", "scripts.mjs", "compile.mjs", "load.cjs"].map((name) => `scripts/${name}`),
+    ...["build.mjs", "external-packages.mjs", "compile.mjs", "load.cjs"].map((name) => `scripts/${name}`),
   ].map((name) => join(root, name));
   return [...inputs, ...sourcesBelow(join(root, "src"))].every((path) => statSync(path).mtimeMs <= built);
 }

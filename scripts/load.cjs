@@ -1,41 +1,27 @@
-// Copied to dist/: reads the parts of the program, which `scripts.mjs` has made of esbuild's modules. Node compiles a module from its text at every start. A
-// script may bring what V8 made of it before, and that is half of an agent's start. The build keeps it beside each part.
-// This file is no module either: the command line starts without Node's loader of modules.
+// Runs the bundle of the command line with the V8 code cache that the build stores next to it.
+// Node 20 has no compile cache of its own, and without one an agent takes about 40% more CPU time
+// to start. The build copies this file to dist/.
 const { readFileSync } = require("node:fs");
 const { join } = require("node:path");
-const { pathToFileURL } = require("node:url");
 const { Script } = require("node:vm");
 
-const url = pathToFileURL(__filename).href;
-/** @type {Map<string, { readonly script: Script, readonly exports: object }>} */
-const loaded = new Map();
-
-/** What a part exports. The first time it is run, after the parts that it needs. */
+/** Runs a CommonJS file in dist/, and returns its exports and the compiled script. */
 function load(name) {
-  const known = loaded.get(name);
-  if (known !== undefined) return known.exports;
   const filename = join(__dirname, name);
-  const cachedData = compiled(`${filename}.v8`);
-  const script = new Script(readFileSync(filename, "latin1"), { filename, cachedData });
-  const exports = script.runInThisContext()(load, later, require, url);
-  loaded.set(name, { script, exports });
-  return exports;
+  const source = `(function (module, exports, require, __filename) {${readFileSync(filename, "utf8")}\n})`;
+  // V8 ignores a cache from another version of Node, and compiles the source instead.
+  const script = new Script(source, { filename, cachedData: readCache(`${filename}.v8`) });
+  const bundle = { exports: {} };
+  script.runInThisContext()(bundle, bundle.exports, require, filename);
+  return { exports: bundle.exports, script };
 }
 
-/** As `import()`, for parts and for packages. */
-async function later(name) {
-  if (name.endsWith(".cjs")) return load(name);
-  const exports = require(name);
-  return { ...exports, default: exports };
-}
-
-/** V8 refuses what another version of it has made, or one with other options, and compiles the text then. So it does where there is nothing. */
-function compiled(path) {
+function readCache(path) {
   try {
     return readFileSync(path);
   } catch {
-    return undefined;
+    return undefined; // The cache is optional.
   }
 }
 
-module.exports = { load, loaded };
+module.exports = { load };

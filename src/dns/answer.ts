@@ -1,6 +1,7 @@
 import { unreachable } from "../base/assert.ts";
 import { durationToMs, parseDuration } from "../base/duration.ts";
 import { ipText } from "../base/ip.ts";
+import { STABLE_SHAPE } from "../base/stable-shape.ts";
 import type { CheckedInstance } from "../model/index.ts";
 import { type AnswerContext, type Answering, type AnswerSteps, shuffled } from "./answer-steps.ts";
 import { RCODE, TYPE } from "./codes.ts";
@@ -52,6 +53,7 @@ export function* answerReverse(question: Question, how: AnswerContext): AnswerSt
 
 function answeringAt(how: AnswerContext, depth: number): Answering {
   return {
+    ...STABLE_SHAPE,
     ...how,
     *follow(name): AnswerSteps<readonly DnsRecord[]> {
       const { domain, altDomain } = how.place;
@@ -118,7 +120,7 @@ function* fillService(reply: Reply, question: Question, wanted: Extract<Wanted, 
 function* fillQuery(reply: Reply, question: Question, wanted: Extract<Wanted, { kind: "query" }>, how: Answering): AnswerSteps<void> {
   const subnet = question.edns?.subnet;
   reply.forEverybody = false;
-  const found: LookupResult = yield { ...wanted, clientIp: subnet === undefined ? how.clientIp : (ipText(subnet.address) ?? "") };
+  const found: LookupResult = yield { ...STABLE_SHAPE, ...wanted, clientIp: subnet === undefined ? how.clientIp : (ipText(subnet.address) ?? "") };
   if (found.kind !== "query") return failed(reply);
   if (found.found === undefined) return negative(reply, RCODE.nameError, how);
   const { instances, ttl, service } = found.found;

@@ -1,3 +1,4 @@
+import { STABLE_SHAPE } from "../base/stable-shape.ts";
 import type { MonotonicMs } from "../platform/index.ts";
 import type { AnswerSources } from "./answer-sources.ts";
 import { AskedOnce } from "./asked-once.ts";
@@ -67,7 +68,7 @@ export class KeptAnswers {
     const entry = known ?? this.#begin(key, how);
     const at = chance % entry.orders.length;
     const before = entry.orders[at]?.message.length ?? 0;
-    entry.orders[at] = { ...answer, uses: varies ? KEPT_ORDER_USES : Number.POSITIVE_INFINITY };
+    entry.orders[at] = { ...STABLE_SHAPE, ...answer, uses: varies ? KEPT_ORDER_USES : Number.POSITIVE_INFINITY };
     entry.bytes += message.length - before;
     this.#bytes += message.length - before;
   }

@@ -1,3 +1,4 @@
+import { STABLE_SHAPE } from "../base/stable-shape.ts";
 import { CLASS_IN, OPCODE, OPTION_SUBNET, RCODE, type ReplyCode, TYPE } from "./codes.ts";
 import { LABEL_MAX_BYTES, NAME_MAX_BYTES } from "./limits.ts";
 
@@ -77,7 +78,7 @@ export function decodeQuestion(bytes: Buffer): Decoded {
   if (asked === undefined) return { kind: "refuse", head, code: RCODE.formatError };
   const { name, type, end } = asked;
   const rest = readRest(bytes, end, answers + authorities + additionals);
-  if (rest === undefined) return { kind: "refuse", head: { ...head, questionBytes: asked.bytes, name }, code: RCODE.formatError };
+  if (rest === undefined) return { kind: "refuse", head: { ...STABLE_SHAPE, ...head, questionBytes: asked.bytes, name }, code: RCODE.formatError };
   const echoed = opcode === OPCODE.query ? flags & ECHOED : 0;
   return { kind: "question", question: { id: head.id, opcode, echoed, questionBytes: asked.bytes, name, type, class: asked.class, edns: rest.edns } };
 }

@@ -1,5 +1,6 @@
 import { passBugs } from "../base/assert.ts";
 import { messageOf } from "../base/errors.ts";
+import { STABLE_SHAPE } from "../base/stable-shape.ts";
 import type { Histogram, Logger, MonotonicMs, Platform } from "../platform/index.ts";
 import { answerQuestion, answerReverse } from "./answer.ts";
 import { AnswerSources } from "./answer-sources.ts";
@@ -151,7 +152,7 @@ export class Responder {
     if (written !== undefined && key !== undefined && sources.keepable) {
       this.#kept.put(
         key,
-        { ...written, reverse },
+        { ...STABLE_SHAPE, ...written, reverse },
         { sources, varies: reply.byChance, now: began, chance, lastsMs: reply.byChance || this.#with.finder.isGuarded ? KEPT_MS : KEPT_UNCHANGED_MS },
       );
     }

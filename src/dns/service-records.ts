@@ -1,3 +1,4 @@
+import { STABLE_SHAPE } from "../base/stable-shape.ts";
 import type { CheckedInstance } from "../model/index.ts";
 import { nodeAddress, serviceAddress, servicePort } from "./addresses.ts";
 import type { Answering, AnswerSteps } from "./answer-steps.ts";
@@ -120,7 +121,7 @@ function* followedPart(instance: CheckedInstance, question: Question, ttl: numbe
   const { datacenter } = node;
   const target = withoutDot(serviceAddress(service, question.type, datacenter, how.place) || nodeAddress(node, question.type, datacenter, how.place));
   const followed = (yield* how.follow(target)).filter(({ type }) => type === TYPE.CNAME || type === TYPE.A || type === TYPE.AAAA);
-  const taken = followed.slice(0, question.edns === undefined ? ALIAS_RECORDS_MAX : followed.length).map((record) => ({ ...record, ttl }));
+  const taken = followed.slice(0, question.edns === undefined ? ALIAS_RECORDS_MAX : followed.length).map((record) => ({ ...STABLE_SHAPE, ...record, ttl }));
   if (question.type === TYPE.SRV) return { answers: [srv(instance, question, target, ttl, how)], additionals: taken };
   return { answers: [aliasRecord(question.name, target, ttl), ...taken], additionals: [] };
 }

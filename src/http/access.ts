@@ -1,6 +1,7 @@
 import { ALLOW_ALL, authorizerOf } from "../acl/index.ts";
 import { KvorumError } from "../base/errors.ts";
 import { promised, type Soon } from "../base/later.ts";
+import { STABLE_SHAPE } from "../base/stable-shape.ts";
 import { authorizeCaller, isAdministrator, type Privilege } from "../callers/index.ts";
 import type { Answer } from "./answer.ts";
 import type { Call } from "./call.ts";
@@ -64,5 +65,5 @@ function isOwn(route: Route): boolean {
 
 async function handleGuarded(route: Route, call: Call, context: RouteContext): Promise<Answer> {
   const may = await context.access.authorizer(call.token);
-  return promised(route.handle(call, { ...context, may, agent: guardedAgent(context.agent, may, context.config.nodeName) }));
+  return promised(route.handle(call, { ...STABLE_SHAPE, ...context, may, agent: guardedAgent(context.agent, may, context.config.nodeName) }));
 }

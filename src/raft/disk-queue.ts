@@ -1,5 +1,6 @@
 import { messageOf } from "../base/errors.ts";
 import type { Index, NodeId } from "../base/ids.ts";
+import { STABLE_SHAPE } from "../base/stable-shape.ts";
 import type { Clock, MonotonicMs } from "../platform/index.ts";
 import type { Entry, HardState, Persist, RaftMessage } from "./core/index.ts";
 import type { RaftLog } from "./ports.ts";
@@ -56,7 +57,7 @@ export class DiskQueue {
     this.#asked = effect.sequence;
     const last = this.#jobs[this.#jobs.length - 1];
     if (last?.kind === "write") merge(last, effect);
-    else this.#jobs.push({ ...effect, kind: "write", own: false });
+    else this.#jobs.push({ ...STABLE_SHAPE, ...effect, kind: "write", own: false });
     this.#kick();
   }
 

@@ -2,6 +2,7 @@ import { passBugs, unreachable } from "../base/assert.ts";
 import { KvorumError } from "../base/errors.ts";
 import { asPromise } from "../base/later.ts";
 import { encodeMsgpack } from "../base/msgpack.ts";
+import { STABLE_SHAPE } from "../base/stable-shape.ts";
 import type { Backend, Streams } from "../model/index.ts";
 import type { Logger } from "../platform/index.ts";
 import { encodeData, FRAME } from "./frames.ts";
@@ -208,7 +209,7 @@ export class Serving {
     });
     this.#uploads.set(id, body);
     handler
-      .restoreSnapshot({ ...request, body })
+      .restoreSnapshot({ ...STABLE_SHAPE, ...request, body })
       .then(
         () => this.#answer(id, undefined),
         (error: unknown) => this.#fail(id, error),

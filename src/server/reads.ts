@@ -1,5 +1,6 @@
 import { KvorumError } from "../base/errors.ts";
 import { Later } from "../base/later.ts";
+import { STABLE_SHAPE } from "../base/stable-shape.ts";
 import { FilterCache } from "../filter/index.ts";
 import type { Read, ReadMeta, ReadOptions, RequestOf, ResponseOf } from "../model/index.ts";
 import type { Clock } from "../platform/index.ts";
@@ -141,7 +142,7 @@ export class Reads {
       here: () => this.#leading(call, left(), cancel.onCancel),
       there: async (leader, onCancel) => {
         const options = left();
-        const request = { ...call.request, options };
+        const request = { ...STABLE_SHAPE, ...call.request, options };
         const waitMs = options.minIndex === 0 ? 0 : options.maxWaitMs;
         return (await rpc.call(leader, call.method, request as RequestOf<M>, { waitMs, onCancel })) as Read<ValueOf<M>>;
       },
@@ -198,7 +199,7 @@ export class Reads {
     const began = clock.now();
     const later = new Later<Read<ValueOf<M>>>();
     const elsewhere = (): void => {
-      this.#route({ ...call, options: this.#leftOf(call.options, clock.now() - began) }).then(
+      this.#route({ ...STABLE_SHAPE, ...call, options: this.#leftOf(call.options, clock.now() - began) }).then(
         (read) => later.settle(read),
         (error: unknown) => later.fail(error),
       );
@@ -239,7 +240,7 @@ function selected<T>(read: (watch?: WatchSet) => Indexed<T>, compile: () => ((va
   return (watch) => {
     compiled ??= { select: compile() };
     const found = read(watch);
-    return compiled.select === undefined ? found : { ...found, value: compiled.select(found.value) };
+    return compiled.select === undefined ? found : { ...STABLE_SHAPE, ...found, value: compiled.select(found.value) };
   };
 }
 

@@ -1,3 +1,4 @@
+import { STABLE_SHAPE } from "../base/stable-shape.ts";
 import type { MethodName, ReadOptions } from "../model/index.ts";
 import { type Indexed, type StateStore, WatchSet } from "../state/index.ts";
 import { maxSharedReads, maxSharedRows } from "./limits.ts";
@@ -48,7 +49,7 @@ export class SharedReads {
   /** The same read, shared with whoever asks for it in the same words; as it is when it is none that is worth it. */
   share<T>({ method, request, options }: Asked, read: (watch?: WatchSet) => Indexed<T>): (watch?: WatchSet) => Indexed<T> {
     if (!SHARED.has(method)) return read;
-    const key = `${method} ${JSON.stringify({ ...request, options: { filter: options.filter } })}`;
+    const key = `${method} ${JSON.stringify({ ...STABLE_SHAPE, ...request, options: { filter: options.filter } })}`;
     return (watch) => {
       const reading = this.#reading(key, read);
       watch?.join(reading.watch);

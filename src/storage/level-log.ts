@@ -1,6 +1,7 @@
 import { assert, passBugs } from "../base/assert.ts";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import { asIndex, asTerm, type Index } from "../base/ids.ts";
+import { STABLE_SHAPE } from "../base/stable-shape.ts";
 import type { Entry, LogWrite, RaftLog, SnapshotMeta, StoredRaft } from "../raft/index.ts";
 import { entryKey, HEAD_KEY, HEAD_PLACE } from "./keys.ts";
 import { COMPACT_SLICE_SEGMENTS, ENCRYPT_SLICE_BYTES, RECLAIM_BYTES } from "./limits.ts";
@@ -110,7 +111,7 @@ export class LevelLog implements RaftLog {
       lastCrc = segment.crcs.at(-1) ?? lastCrc;
     }
     const lastIndex = asIndex(from - 1 + batch.entries.length);
-    await this.#commit(operations, { ...this.#head, hardState: batch.hardState ?? this.#head.hardState, lastIndex, lastCrc });
+    await this.#commit(operations, { ...STABLE_SHAPE, ...this.#head, hardState: batch.hardState ?? this.#head.hardState, lastIndex, lastCrc });
     if (newest !== undefined && lastOf(newest) >= from) newest.crcs.length = from - newest.first;
     if (kept !== this.#segments) this.#segments = kept;
     for (const segment of added) this.#segments.push(segment);
@@ -127,6 +128,7 @@ export class LevelLog implements RaftLog {
     const operations: Operation[] = [];
     for (const { first } of this.#segments.slice(0, count)) operations.push({ type: "del", key: entryKey(first) });
     await this.#commit(operations, {
+      ...STABLE_SHAPE,
       ...this.#head,
       compactedTo: asIndex(Math.max(compactedTo, this.#head.compactedTo)),
       lastIndex: asIndex(Math.max(compactedTo, this.#head.lastIndex)),
@@ -171,7 +173,7 @@ export class LevelLog implements RaftLog {
   }
 
   async #commit(operations: Operation[], next: Omit<Head, "sequence">): Promise<void> {
-    const head: Head = { ...next, sequence: this.#head.sequence + 1 };
+    const head: Head = { ...STABLE_SHAPE, ...next, sequence: this.#head.sequence + 1 };
     operations.push({ type: "put", key: HEAD_KEY, value: this.#options.cipher.seal(HEAD_PLACE, encodeHead(head)) });
     try {
       await writeBatch(this.#options.database, operations);

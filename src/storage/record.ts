@@ -1,6 +1,7 @@
 import { crc32 } from "node:zlib";
 import { assert, unreachable } from "../base/assert.ts";
 import { asIndex, asNodeId, asTerm, type Index, type NodeId } from "../base/ids.ts";
+import { STABLE_SHAPE } from "../base/stable-shape.ts";
 import type { Configuration, Entry, HardState, ServerEntry } from "../raft/index.ts";
 
 /*
@@ -87,11 +88,11 @@ function decodeEntry(bytes: Buffer): EntryRecord | undefined {
   const base = { crc: bytes.readUInt32BE(0), previousCrc: bytes.readUInt32BE(4) };
   switch (bytes[8]) {
     case KIND.noop:
-      return { ...base, entry: { kind: "noop", term, index } };
+      return { ...STABLE_SHAPE, ...base, entry: { kind: "noop", term, index } };
     case KIND.command:
-      return { ...base, entry: { kind: "command", term, index, data: payload } };
+      return { ...STABLE_SHAPE, ...base, entry: { kind: "command", term, index, data: payload } };
     case KIND.config:
-      return { ...base, entry: { kind: "config", term, index, configuration: decodeConfiguration(JSON.parse(payload.toString("utf8"))) } };
+      return { ...STABLE_SHAPE, ...base, entry: { kind: "config", term, index, configuration: decodeConfiguration(JSON.parse(payload.toString("utf8"))) } };
     default:
       return undefined;
   }

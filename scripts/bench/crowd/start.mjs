@@ -4,7 +4,6 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build, stop } from "esbuild";
 import { putFile } from "../../put-file.mjs";
-import { withSharedShapes } from "../../scripts.mjs";
 
 const outfile = join(import.meta.dirname, "..", "..", "..", "node_modules", ".cache", "kvorum-crowd.mjs");
 const { outputFiles } = await build({
@@ -17,5 +16,5 @@ const { outputFiles } = await build({
   write: false,
 });
 await stop();
-putFile(outfile, withSharedShapes(outputFiles[0].text));
+putFile(outfile, outputFiles[0].text);
 await import(pathToFileURL(outfile).href);

@@ -1,4 +1,5 @@
 import { withRefusal } from "../../acl/index.ts";
+import { STABLE_SHAPE } from "../../base/stable-shape.ts";
 import type { MethodName, RequestOf, ResponseOf, TxnAnswer } from "../../model/index.ts";
 import type { Indexed, StateStore, WatchSet } from "../../state/index.ts";
 import { type Gate, need, type Requester, type ValueIn } from "./gate.ts";
@@ -36,7 +37,7 @@ export class Access {
       const rejected = rejectedTransaction(method, requester, request);
       if (rejected !== undefined) return { ...found, value: rejected as V };
       // `V` is what the method reads: its own reader gave it.
-      return gate.show === undefined ? found : { ...found, value: gate.show(requester, found.value as ValueIn<ResponseOf<M>>, request) as V };
+      return gate.show === undefined ? found : { ...STABLE_SHAPE, ...found, value: gate.show(requester, found.value as ValueIn<ResponseOf<M>>, request) as V };
     };
   }
 

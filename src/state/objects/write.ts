@@ -1,5 +1,6 @@
 import { object, oneOf, optional, type Shape, text, whole } from "../../base/shape.ts";
 import { shareEqual } from "../../base/share-equal.ts";
+import { STABLE_SHAPE } from "../../base/stable-shape.ts";
 import type { ChangeOf, Conflict, ObjectRow, TaskReport, TaskRow, TaskStatus, Unstored, Written } from "../../model/index.ts";
 import { TOPIC } from "../topics.ts";
 import type { WriteTx } from "../tx.ts";
@@ -47,7 +48,7 @@ export function applyReports(tx: WriteTx, { reports, at }: { readonly reports: r
     const task = tasks.get(taskId);
     if (task?.modifyIndex === seen) {
       previous = shareEqual(status, previous);
-      const row: TaskRow = { ...task, status: previous, modifyIndex: tx.index, updatedAt: at };
+      const row: TaskRow = { ...STABLE_SHAPE, ...task, status: previous, modifyIndex: tx.index, updatedAt: at };
       tasks.set(task.id, row); // a status changes none of its groups
       changed(tx, "tasks", task, row);
     } else conflicts.push({ at: place, why: task === undefined ? "missing" : "stale" });
@@ -57,7 +58,14 @@ export function applyReports(tx: WriteTx, { reports, at }: { readonly reports: r
 
 function put(tx: WriteTx, table: ObjectTableName, given: Unstored<ObjectRow>, at: number): void {
   const before: ObjectRow | undefined = tx.tables.objects.rows[table].get(given.id);
-  const row = { ...given, createIndex: before?.createIndex ?? tx.index, modifyIndex: tx.index, createdAt: before?.createdAt ?? at, updatedAt: at } as Row;
+  const row = {
+    ...STABLE_SHAPE,
+    ...given,
+    createIndex: before?.createIndex ?? tx.index,
+    modifyIndex: tx.index,
+    createdAt: before?.createdAt ?? at,
+    updatedAt: at,
+  } as Row;
   tx.tables.objects.put(table, row);
   changed(tx, table, before as Row | undefined, row);
 }

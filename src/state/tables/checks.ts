@@ -1,4 +1,5 @@
 import { deepEqual } from "../../base/deep-equal.ts";
+import { STABLE_SHAPE } from "../../base/stable-shape.ts";
 import type { Check, Happening } from "../../model/index.ts";
 import { MAX_REASON } from "../limits.ts";
 import { Refusal } from "../outcome.ts";
@@ -35,6 +36,7 @@ export function ensureCheck(tx: WriteTx, given: CheckGiven): void {
   forgetRemoval(tx, { node: given.node, serviceId: "", checkId: given.checkId });
 
   const check: Check = {
+    ...STABLE_SHAPE,
     ...given,
     status: given.status === "" ? "critical" : given.status,
     serviceName: service === undefined ? given.serviceName : service.service,

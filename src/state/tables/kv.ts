@@ -2,6 +2,7 @@ import { unreachable } from "../../base/assert.ts";
 import { type ByteString, bytesToByteString } from "../../base/byte-string.ts";
 import { goQuote } from "../../base/go-quote.ts";
 import { record, whole } from "../../base/shape.ts";
+import { STABLE_SHAPE } from "../../base/stable-shape.ts";
 import type { KvEntry, KvWrite } from "../../model/index.ts";
 import { command, quiet } from "../command.ts";
 import { FALSE, Refusal, TRUE } from "../outcome.ts";
@@ -92,7 +93,7 @@ export function applyKvReap(tx: WriteTx, upTo: number): void {
 /** Frees a key whose session has ended. */
 export function releaseKey(tx: WriteTx, key: ByteString): void {
   const entry = tx.tables.kv.rows.get(key);
-  if (entry !== undefined) put(tx, entry, { ...entry, session: "", modifyIndex: tx.index });
+  if (entry !== undefined) put(tx, entry, { ...STABLE_SHAPE, ...entry, session: "", modifyIndex: tx.index });
 }
 
 export function deleteKey(tx: WriteTx, key: ByteString): void {

@@ -1,5 +1,6 @@
 import { deepEqual } from "../../base/deep-equal.ts";
 import { goQuote } from "../../base/go-quote.ts";
+import { STABLE_SHAPE } from "../../base/stable-shape.ts";
 import type { CatalogNode } from "../../model/index.ts";
 import { Refusal } from "../outcome.ts";
 import { TOPIC } from "../reading.ts";
@@ -31,7 +32,7 @@ export function ensureNode(tx: WriteTx, given: NodeGiven): void {
   const { tables } = tx;
   const old = nodeToReplace(tx, given) ?? findNode(tables, given.node);
   if (given.node === "") throw new Refusal("object missing primary index");
-  const node: CatalogNode = { ...given, createIndex: old?.createIndex ?? tx.index, modifyIndex: tx.index };
+  const node: CatalogNode = { ...STABLE_SHAPE, ...given, createIndex: old?.createIndex ?? tx.index, modifyIndex: tx.index };
   if (old !== undefined && sameNode(old, node)) return;
   tables.nodes.put(node);
   changed(tx, node.node);

@@ -1,5 +1,6 @@
 import { goQuote } from "../../base/go-quote.ts";
 import { record, text, whole } from "../../base/shape.ts";
+import { STABLE_SHAPE } from "../../base/stable-shape.ts";
 import { heedsShape, type Registration, type Removal, type RemovalCutoffs, type Removed, registrationShape } from "../../model/index.ts";
 import { command, quiet } from "../command.ts";
 import { type Outcome, Refusal } from "../outcome.ts";
@@ -43,7 +44,7 @@ interface Synced {
 export function applyRegister(tx: WriteTx, { node, skipNodeUpdate, service, checks }: Registration): void {
   const old = findNode(tx.tables, node.node);
   if (old === undefined || (!skipNodeUpdate && !sameNode(old, node))) within("failed inserting node: ", "", () => ensureNode(tx, node));
-  if (service !== undefined) within("failed inserting service: ", "", () => ensureService(tx, { ...service, node: node.node }));
+  if (service !== undefined) within("failed inserting service: ", "", () => ensureService(tx, { ...STABLE_SHAPE, ...service, node: node.node }));
   for (const check of checks) registerCheck(tx, node.node, check);
 }
 

@@ -1,3 +1,4 @@
+import { STABLE_SHAPE } from "../../base/stable-shape.ts";
 import type { Removal } from "../../model/index.ts";
 import { REMOVALS_KEPT, REMOVALS_SPARED } from "../limits.ts";
 import type { WriteTx } from "../tx.ts";
@@ -12,7 +13,7 @@ export function findRemoval(tables: Tables, what: Pick<Removal, "node" | "servic
 /** Keeps in mind that this was removed. Of too many the oldest go, a quarter at a time, so that looking for them is rare. */
 export function bury(tx: WriteTx, removal: Omit<Removal, "index">): void {
   const { removals } = tx.tables;
-  removals.put({ ...removal, index: tx.index });
+  removals.put({ ...STABLE_SHAPE, ...removal, index: tx.index });
   if (removals.rows.size <= REMOVALS_KEPT) return;
   const oldestFirst = [...removals.rows.entries()].sort(([aKey, a], [bKey, b]) => a.index - b.index || (aKey < bKey ? -1 : 1));
   for (const [key] of oldestFirst.slice(0, removals.rows.size - REMOVALS_SPARED)) removals.remove(key);

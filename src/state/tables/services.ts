@@ -1,4 +1,5 @@
 import { deepEqual } from "../../base/deep-equal.ts";
+import { STABLE_SHAPE } from "../../base/stable-shape.ts";
 import { metaFault, type ServiceInstance } from "../../model/index.ts";
 import { Refusal } from "../outcome.ts";
 import { TOPIC } from "../reading.ts";
@@ -26,7 +27,7 @@ export function ensureService(tx: WriteTx, given: ServiceGiven): void {
   if (fault !== undefined) throw new Refusal(`Invalid Service Meta for node ${given.node} and serviceID ${given.id}: ${fault}`);
   if (given.id === "") throw new Refusal("failed inserting service: object missing primary index");
   forgetRemoval(tx, { node: given.node, serviceId: given.id, checkId: "" });
-  const instance: ServiceInstance = { ...given, createIndex: old?.createIndex ?? tx.index, modifyIndex: tx.index };
+  const instance: ServiceInstance = { ...STABLE_SHAPE, ...given, createIndex: old?.createIndex ?? tx.index, modifyIndex: tx.index };
   if (old !== undefined && deepEqual({ ...old, modifyIndex: 0 }, { ...instance, modifyIndex: 0 })) return;
   tables.services.put(instance);
   if (old !== undefined) {

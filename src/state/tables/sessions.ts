@@ -1,5 +1,6 @@
 import { KvorumError } from "../../base/errors.ts";
 import { record, text } from "../../base/shape.ts";
+import { STABLE_SHAPE } from "../../base/stable-shape.ts";
 import { type Session, sessionGiven } from "../../model/index.ts";
 import { command, quiet } from "../command.ts";
 import { type Indexed, indexed } from "../indexed.ts";
@@ -47,7 +48,7 @@ export function applySessionCreate(tx: WriteTx, given: Omit<Session, "createInde
     if (check === undefined) throw new Refusal(`Missing check '${checkId}' registration`);
     if (check.status === "critical") throw new Refusal(`Check '${checkId}' is in critical state`);
   }
-  const session: Session = { ...given, createIndex: tx.index, modifyIndex: tx.index };
+  const session: Session = { ...STABLE_SHAPE, ...given, createIndex: tx.index, modifyIndex: tx.index };
   tables.sessions.put(session);
   changed(tx, session);
   tx.tell({ kind: "session-created", session });

@@ -84,7 +84,7 @@ class ExpressConnection implements CallSource {
     this.#context = context;
     this.#writer = writer;
     this.#leave = leave;
-    this.#readsShared = readShared(socket, this.#take);
+    this.#readsShared = readShared(socket, this.#take, context.routeContext.log);
     if (!this.#readsShared) socket.on("data", this.#onData);
     socket.on("end", this.#onEnd);
     socket.on("close", this.#onClose);

@@ -4,8 +4,10 @@ import { type AddressInfo, connect, createServer, Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { after, before, describe, it } from "node:test";
 import { readShared } from "../../src/http/shared-read.ts";
+import { TestLog } from "./scripted-backend.ts";
 
 describe("readShared", () => {
+  const log = new TestLog().logger;
   const server = createServer();
   before(() => once(server.listen(0, "127.0.0.1"), "listening"));
   after(() => server.close());
@@ -26,7 +28,7 @@ describe("readShared", () => {
           resolve(bytes.toString());
           return true;
         };
-        assert.equal(readShared(here, take), true, "this Node lets us");
+        assert.equal(readShared(here, take, log), true, "this Node lets us");
       });
       there.write("hello");
       assert.equal(await heard, "hello");
@@ -40,11 +42,12 @@ describe("readShared", () => {
   it("reads no more when it is told so, until the socket is resumed", async () => {
     const { here, there } = await pair();
     const heard: string[] = [];
-    readShared(here, (bytes) => {
+    const take = (bytes: Buffer): boolean => {
       heard.push(bytes.toString());
       here.emit("taken");
       return false;
-    });
+    };
+    readShared(here, take, log);
     there.write("one");
     await once(here, "taken");
     there.write("two");
@@ -56,8 +59,15 @@ describe("readShared", () => {
     there.destroy();
   });
 
+  it("warns once if Node's private fields are missing", (t) => {
+    const warn = t.mock.method(log, "warn");
+    const socket = Object.assign(new Socket(), { _handle: {} });
+    for (let attempt = 0; attempt < 2; attempt++) assert.equal(readShared(socket, Boolean, log), false);
+    assert.equal(warn.mock.callCount(), 1);
+  });
+
   it("leaves sockets alone that it does not know", () => {
     const take = (): boolean => true;
-    for (const other of [new Socket(), new Duplex() as Socket]) assert.equal(readShared(other, take), false);
+    for (const other of [new Socket(), new Duplex() as Socket]) assert.equal(readShared(other, take, log), false);
   });
 });

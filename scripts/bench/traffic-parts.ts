@@ -3,7 +3,7 @@
 import { createServer } from "node:net";
 import { Scope } from "../../src/base/scope.ts";
 import type { TrafficChanges, TrafficService } from "../../src/model/index.ts";
-import { realPlatform, TcpSockets } from "../../src/platform/index.ts";
+import { realPlatform } from "../../src/platform/index.ts";
 import { Traffic, type TrafficPath } from "../../src/traffic/index.ts";
 import { until } from "../../test/support/until.ts";
 
@@ -57,7 +57,6 @@ function node(address: string, path: TrafficPath): { tell(changes: Omit<TrafficC
     file: "",
     hosts: [address],
     firewall: path === "agent" ? undefined : { path, allowedCidrs: [] },
-    openSockets: TcpSockets.open,
   });
   let version = 0;
   let answer: (changes: TrafficChanges) => void = () => undefined;

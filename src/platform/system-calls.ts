@@ -11,23 +11,11 @@ export interface SystemCalls {
   readonly sendto: (fd: number, data: Uint8Array, bytes: number, flags: number, address: Uint8Array, addressBytes: number) => number;
   readonly recvmmsg: (fd: number, messages: bigint, count: number, flags: number, timeout: null) => number;
   readonly sendmmsg: (fd: number, messages: bigint, count: number, flags: number) => number;
-  readonly listen: (fd: number, backlog: number) => number;
-  readonly accept4: (fd: number, address: null, bytes: null, flags: number) => number;
-  readonly connect: (fd: number, address: Uint8Array, bytes: number) => number;
   readonly recv: (fd: number, data: Uint8Array, bytes: number, flags: number) => number;
-  readonly send: (fd: number, data: Uint8Array, bytes: number, flags: number) => number;
-  readonly shutdown: (fd: number, how: number) => number;
-  readonly getsockname: (fd: number, address: Uint8Array, bytes: Uint8Array) => number;
-  readonly getpeername: (fd: number, address: Uint8Array, bytes: Uint8Array) => number;
-  readonly epollCreate: (flags: number) => number;
-  readonly epollCtl: (poll: number, operation: number, fd: number, event: Uint8Array) => number;
-  readonly epollWait: (poll: number, events: Uint8Array, count: number, timeoutMs: number) => number;
   /** Not on this thread: it may wait for the disk. Its fault has no name. */
   readonly fallocate: (fd: number, mode: number, from: number, bytes: number) => Promise<number>;
   /** Name of the last call's fault, such as `EADDRINUSE`. */
   readonly fault: () => string;
-  /** The same as the system numbers it, for who expects some: no text is made. */
-  readonly errno: () => number;
   /** Memory that stays where it is, for structures that point to each other. For the life of the process, or until `free`. */
   readonly memory: (bytes: number) => Memory;
   readonly whenReadable: (fd: number, run: () => void) => { close(): void };
@@ -60,20 +48,9 @@ async function load(): Promise<SystemCalls | undefined> {
       sendto: libc.func("intptr_t sendto(int, const void *, size_t, int, const void *, uint32_t)"),
       recvmmsg: libc.func("int recvmmsg(int, void *, unsigned int, int, void *)"),
       sendmmsg: libc.func("int sendmmsg(int, void *, unsigned int, int)"),
-      listen: libc.func("int listen(int, int)"),
-      accept4: libc.func("int accept4(int, void *, void *, int)"),
-      connect: libc.func("int connect(int, const void *, uint32_t)"),
       recv: libc.func("intptr_t recv(int, void *, size_t, int)"),
-      send: libc.func("intptr_t send(int, const void *, size_t, int)"),
-      shutdown: libc.func("int shutdown(int, int)"),
-      getsockname: libc.func("int getsockname(int, void *, void *)"),
-      getpeername: libc.func("int getpeername(int, void *, void *)"),
-      epollCreate: libc.func("int epoll_create1(int)"),
-      epollCtl: libc.func("int epoll_ctl(int, int, int, void *)"),
-      epollWait: libc.func("int epoll_wait(int, void *, int, int)"),
       fallocate: promisify<number, number, number, number, number>(libc.func("int fallocate(int, int, int64_t, int64_t)").async),
       fault: () => getSystemErrorName(-koffi.errno()),
-      errno: () => koffi.errno(),
       memory: (length) => {
         const address = koffi.alloc("uint8_t", length);
         return { address, bytes: Buffer.from(koffi.view(address, length)), free: () => koffi.free(address) };

@@ -1,16 +1,15 @@
 import { join } from "node:path";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { RunningClient, RunningNode } from "../node/index.ts";
-import { TcpSockets } from "../platform/index.ts";
 import type { TrafficOptions, TrafficPort } from "../traffic/index.ts";
 
 const WRITE = { datacenter: "", token: "" } as const;
 
 /** Where ports are published, and how: everywhere, unless the agent itself is to be reached from this machine alone. Then the kernel has nothing to bring. */
-export function publishing({ bindAddr, dataDir, engine }: RuntimeConfig): Pick<TrafficOptions, "file" | "hosts" | "firewall" | "openSockets"> {
-  const common = { file: dataDir === "" ? "" : join(dataDir, "traffic"), openSockets: TcpSockets.open };
-  if (/^127\.|^::1$/.test(bindAddr)) return { ...common, hosts: [bindAddr], firewall: undefined };
-  return { ...common, hosts: ["::", "0.0.0.0"], firewall: { path: engine.publishPath, allowedCidrs: engine.taskPortAllowedCidrs } };
+export function publishing({ bindAddr, dataDir, engine }: RuntimeConfig): Pick<TrafficOptions, "file" | "hosts" | "firewall"> {
+  const file = dataDir === "" ? "" : join(dataDir, "traffic");
+  if (/^127\.|^::1$/.test(bindAddr)) return { file, hosts: [bindAddr], firewall: undefined };
+  return { file, hosts: ["::", "0.0.0.0"], firewall: { path: engine.publishPath, allowedCidrs: engine.taskPortAllowedCidrs } };
 }
 
 /** For the balancing of traffic: the cluster, asked in the name of a node. */

@@ -10,8 +10,6 @@ export const AVOID_MS = 2_000;
 export const maxRelays = 16_384;
 /** Connections that may wait for being accepted, for each port. The kernel has a limit of its own. */
 export const ACCEPT_BACKLOG = 4_096;
-/** Connections accepted at once: those that are there have their turn too. */
-export const ACCEPTS_A_TURN = 64;
 /** How often what was counted of bytes gets into the metrics: an entry for each piece costs as much as passing it on. */
 export const COUNT_MS = 100;
 /** A connection over which nothing has moved for so long, and whose client waits for nothing, is idle: its task may stop. */

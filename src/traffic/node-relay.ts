@@ -9,7 +9,7 @@ export interface NodeRelayOptions extends RelayPortOptions {
   readonly clock: Clock;
 }
 
-/** A port whose connections are relayed by Node's own sockets: for systems without system calls. */
+/** Listens on a published TCP port and creates a relay for each connection. */
 export class NodePort implements RelayPort {
   readonly #server: Server;
 

@@ -1,7 +1,7 @@
 import { inBackground } from "../base/background.ts";
 import { messageOf } from "../base/errors.ts";
 import type { PortConfig, TrafficChanges, TrafficService } from "../model/index.ts";
-import type { Clock, Logger, Metrics, Network, Random, TcpSockets } from "../platform/index.ts";
+import type { Clock, Logger, Metrics, Network, Random } from "../platform/index.ts";
 import { Balancer } from "./balancer.ts";
 import type { KernelRoute } from "./kernel-rules.ts";
 import { drainMsOf, isLocal, proxyProtocolOf } from "./labels.ts";
@@ -20,7 +20,6 @@ export interface PublishedPortsOptions {
   readonly network: Network;
   readonly metrics: Metrics;
   readonly relays: Relays;
-  readonly sockets: Promise<TcpSockets | undefined>;
   /** Addresses of this node on which ports are published: the first that can be had. */
   readonly hosts: readonly string[];
   /** Told when a port has been opened. */

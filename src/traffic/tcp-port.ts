@@ -1,8 +1,7 @@
 import { inBackground } from "../base/background.ts";
 import { messageOf } from "../base/errors.ts";
-import { type Clock, type HostPort, type Logger, pause, type TcpSockets } from "../platform/index.ts";
+import { type Clock, type HostPort, type Logger, pause } from "../platform/index.ts";
 import { ByteCounts } from "./byte-counts.ts";
-import { DirectPort } from "./direct-relay.ts";
 import { PATIENCE_MS, TRY_AGAIN_MS } from "./limits.ts";
 import { NodePort } from "./node-relay.ts";
 import { proxyHeader } from "./proxy-header.ts";
@@ -15,8 +14,6 @@ export interface TcpPortOptions {
   readonly logger: Logger;
   readonly route: Route;
   readonly relays: Relays;
-  /** `undefined` where the system has none for us: Node's own take their place. */
-  readonly sockets: Promise<TcpSockets | undefined>;
 }
 
 /** A published TCP port of this node: takes connections and relays each to a task. */
@@ -36,8 +33,7 @@ export class TcpPort implements AsyncDisposable {
     const opened = new TcpPort(options);
     const { clock, relays } = options;
     const handlers = { clock, onClient: (relay: Relay) => opened.#accept(relay), onClosed: (relay: Relay) => relays.remove(relay) };
-    const sockets = await options.sockets;
-    opened.#port = sockets === undefined ? await NodePort.open(at, handlers) : new DirectPort(at, { ...handlers, sockets });
+    opened.#port = await NodePort.open(at, handlers);
     return opened;
   }
 

@@ -2,7 +2,7 @@ import { passBugs } from "../base/assert.ts";
 import { inBackground } from "../base/background.ts";
 import { messageOf } from "../base/errors.ts";
 import type { TaskRow, TrafficChanges } from "../model/index.ts";
-import { type Clock, type Files, type Logger, type Metrics, type Network, type Processes, pause, type Random, type TcpSockets } from "../platform/index.ts";
+import { type Clock, type Files, type Logger, type Metrics, type Network, type Processes, pause, type Random } from "../platform/index.ts";
 import { FOLLOW_BUSY_MS, FOLLOW_CLOSED_MS, FOLLOW_MS, FOLLOW_REST, FOLLOW_REST_MAX_MS, REMEMBER_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
 import { PathChoice, type TrafficPath } from "./path-choice.ts";
 import type { TrafficPort, VirtualAddresses } from "./ports.ts";
@@ -27,8 +27,6 @@ export interface TrafficOptions {
   /** `undefined`: the agent never reads or changes the host's firewall, and relays every port. */
   readonly firewall: { readonly path: TrafficPath; readonly allowedCidrs: readonly string[] } | undefined;
   readonly processes: Processes;
-  /** Opens what connections are relayed by: `TcpSockets.open`. With `undefined`, Node's own sockets do. */
-  readonly openSockets: () => Promise<TcpSockets | undefined>;
   /** Of containers on this node; `undefined`: they have none. */
   readonly virtualAddresses?: VirtualAddresses | undefined;
 }
@@ -39,7 +37,6 @@ export class Traffic implements AsyncDisposable {
   readonly #table: Table;
   readonly #relays = new Relays();
   readonly #ports: PublishedPorts;
-  readonly #sockets: Promise<TcpSockets | undefined>;
   readonly #saved: SavedTable;
   readonly #remembering: Disposable;
   readonly #choice: PathChoice | undefined;
@@ -56,9 +53,8 @@ export class Traffic implements AsyncDisposable {
   constructor(options: TrafficOptions) {
     this.#with = options;
     this.#table = new Table(options.virtualAddresses);
-    this.#sockets = options.openSockets();
     const onOpen = (): void => inBackground(this.#tellKernel(), this.#failed);
-    this.#ports = new PublishedPorts({ ...options, relays: this.#relays, sockets: this.#sockets, onOpen });
+    this.#ports = new PublishedPorts({ ...options, relays: this.#relays, onOpen });
     this.#saved = new SavedTable(options);
     const known = this.#saved.read();
     // Without a data directory the tasks end with the agent, so its rules end too.
@@ -110,7 +106,6 @@ export class Traffic implements AsyncDisposable {
     await Promise.all([this.#choice?.[Symbol.asyncDispose](), this.#guard?.[Symbol.asyncDispose]()]);
     await this.#ports[Symbol.asyncDispose]();
     this.#relays.closeAll();
-    (await this.#sockets)?.[Symbol.dispose]();
     await this.#saved.flush();
   }
 

@@ -72,7 +72,7 @@ inNamespace("the rules for published ports repair themselves", { file: import.me
       scope = new Scope();
       const real = realPlatform(scope, { log: { level: "info", write: (line) => log.push(line) } });
       const options = { ...real, clock: withShortInterval(real.clock), logger: real.log.logger, file: "/run/traffic", hosts: ["0.0.0.0"] };
-      const traffic = scope.use(new Traffic({ ...options, openSockets: async () => undefined, firewall: { path: "kernel", allowedCidrs: [], ...firewall } }));
+      const traffic = scope.use(new Traffic({ ...options, firewall: { path: "kernel", allowedCidrs: [], ...firewall } }));
       let responses = 0;
       const changes = async ({ seen, nodesDigest }: { seen: string; nodesDigest?: string | undefined }): Promise<TrafficChanges> => {
         await new Promise((resolve) => setTimeout(resolve, 20));

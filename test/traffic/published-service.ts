@@ -3,8 +3,8 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import { KvorumError } from "../../src/base/errors.ts";
 import { Scope } from "../../src/base/scope.ts";
 import type { PortConfig, TrafficChanges, TrafficService, TrafficTask } from "../../src/model/index.ts";
-import { type MetricsView, realPlatform, TcpSockets } from "../../src/platform/index.ts";
-import { Traffic, type TrafficOptions } from "../../src/traffic/index.ts";
+import { type MetricsView, realPlatform } from "../../src/platform/index.ts";
+import { Traffic } from "../../src/traffic/index.ts";
 import { freeLoopback } from "../support/addresses.ts";
 import { until } from "../support/until.ts";
 
@@ -15,7 +15,6 @@ export interface PublishedServiceOptions {
   /** What the node knows is kept there. */
   readonly file?: string;
   readonly away?: boolean;
-  readonly openSockets?: TrafficOptions["openSockets"];
 }
 
 /** A published port of a node, and the tasks behind it: real sockets, with a leader that the test plays. */
@@ -33,13 +32,13 @@ export class PublishedService implements AsyncDisposable {
   #service: TrafficService;
   #told: () => void = () => undefined;
 
-  private constructor(host: string, { published = WEB, openSockets = TcpSockets.open, file = "", away = false }: PublishedServiceOptions) {
+  private constructor(host: string, { published = WEB, file = "", away = false }: PublishedServiceOptions) {
     this.host = host;
     this.away = away;
     this.#service = { id: "s1", name: "web", labels: {}, ports: [published], virtualIps: [], tasks: [] };
     const platform = realPlatform(this.scope, { log: { level: "debug", write: (line) => this.log.push(line) } });
     this.#metrics = platform.metricsView;
-    this.traffic = this.scope.use(new Traffic({ ...platform, logger: platform.log.logger, file, hosts: [host], firewall: undefined, openSockets }));
+    this.traffic = this.scope.use(new Traffic({ ...platform, logger: platform.log.logger, file, hosts: [host], firewall: undefined }));
     this.scope.use(this.traffic.follow({ nodeId: "n1", changes: (request) => this.#changes(request) }));
   }
 

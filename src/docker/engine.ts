@@ -3,9 +3,8 @@ import type { Duplex } from "node:stream";
 import { KvorumError } from "../base/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../base/json.ts";
 import { parseJson } from "../base/json-parse.ts";
-import type { Clock } from "../platform/index.ts";
+import { type Clock, Deadline } from "../platform/index.ts";
 import type { EngineAddress } from "./address.ts";
-import { Deadline } from "./deadline.ts";
 import { faultOf } from "./fault.ts";
 import { API_VERSION, CALL_TIMEOUT_MS } from "./limits.ts";
 import { type Body, begin, bodyOf, finish, type Sending, send, unreachable } from "./transport.ts";
@@ -47,8 +46,8 @@ export class Engine implements Disposable {
   readonly #kept = new Agent({ keepAlive: true, maxFreeSockets: 8 });
   #version: Promise<string> | undefined;
   #suspension: KvorumError | undefined;
-  /** The deadlines of the requests that are waiting for a response. */
-  readonly #pending = new Set<Deadline>();
+  /** One cancel function for each request that is waiting for a response. */
+  readonly #pending = new Set<(error: KvorumError) => void>();
 
   constructor(address: EngineAddress, clock: Clock) {
     this.address = address;
@@ -65,7 +64,7 @@ export class Engine implements Disposable {
     this.#suspension = error;
     // The engine may come back as another version.
     this.#version = undefined;
-    for (const deadline of this.#pending) deadline.cancel(error);
+    for (const cancel of this.#pending) cancel(error);
   }
 
   resume(): void {
@@ -120,61 +119,69 @@ export class Engine implements Disposable {
   /** Resolves with the head; the reader reads the body to its end or destroys it. The call's signal ends it at any time. */
   async stream(call: EngineCall): Promise<IncomingMessage> {
     const prefix = `/v${await this.version()}`;
-    using late = this.#startDeadline(call, undefined);
     const controller = new AbortController();
     const end = (): void => controller.abort();
     call.signal?.addEventListener("abort", end, { once: true });
     if (call.signal?.aborted === true) end();
-    late.signal.addEventListener("abort", end, { once: true });
     try {
-      const message = await send(this.address, { ...sendingOf(call, prefix), agent: false, signal: controller.signal });
-      message.once("close", () => call.signal?.removeEventListener("abort", end));
-      if ((message.statusCode ?? 0) >= 400) throw faultOf(message.statusCode ?? 0, await bodyOf(message));
-      return message;
+      return await this.#withDeadline(call, undefined, async (signal) => {
+        signal.addEventListener("abort", end, { once: true });
+        const message = await send(this.address, { ...sendingOf(call, prefix), agent: false, signal: controller.signal });
+        message.once("close", () => call.signal?.removeEventListener("abort", end));
+        if ((message.statusCode ?? 0) >= 400) throw faultOf(message.statusCode ?? 0, await bodyOf(message));
+        return message;
+      });
     } catch (error) {
       call.signal?.removeEventListener("abort", end);
-      throw late.explain(error, `${call.method} ${call.path}`);
+      throw error;
     }
   }
 
   /** For `attach` and `exec`: the engine gives the connection away. */
   async hijack(call: EngineCall): Promise<Hijacked> {
     const { headers, ...rest } = sendingOf(call, `/v${await this.version()}`);
-    using late = this.#startDeadline(call, call.signal);
-    try {
-      return await new Promise<Hijacked>((resolve, reject) => {
-        const sent = begin(this.address, { ...rest, headers: { ...headers, Connection: "Upgrade", Upgrade: "tcp" }, agent: false, signal: late.signal });
+    return this.#withDeadline(call, call.signal, (signal) => {
+      return new Promise<Hijacked>((resolve, reject) => {
+        const sent = begin(this.address, { ...rest, headers: { ...headers, Connection: "Upgrade", Upgrade: "tcp" }, agent: false, signal });
         sent.on("error", (error) => reject(unreachable(this.address, error)));
         sent.on("upgrade", (head, connection, first) => resolve({ head, connection, first }));
         sent.on("response", (message) => void bodyOf(message).then((body) => reject(faultOf(message.statusCode ?? 0, body)), reject));
         finish(sent, call.body);
       });
+    });
+  }
+
+  /** Runs a request with a signal that aborts on timeout, on `suspend`, or with `parent`. */
+  async #withDeadline<T>(call: EngineCall, parent: AbortSignal | undefined, run: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    if (this.#suspension !== undefined) throw this.#suspension;
+    const { method, path, timeoutMs = CALL_TIMEOUT_MS } = call;
+    using deadline = new Deadline(this.#clock, timeoutMs, parent);
+    let cancelledWith: KvorumError | undefined;
+    const cancel = (error: KvorumError): void => {
+      cancelledWith = error;
+      deadline.abort();
+    };
+    this.#pending.add(cancel);
+    try {
+      return await run(deadline.signal);
     } catch (error) {
-      throw late.explain(error, `${call.method} ${call.path}`);
+      if (!deadline.hasExpired) throw cancelledWith ?? error;
+      throw new KvorumError("timeout", `The engine did not answer within ${timeoutMs / 1000} s: ${method} ${path}`, { cause: error });
+    } finally {
+      this.#pending.delete(cancel);
     }
   }
 
-  #startDeadline({ timeoutMs = CALL_TIMEOUT_MS }: EngineCall, signal: AbortSignal | undefined): Deadline {
-    if (this.#suspension !== undefined) throw this.#suspension;
-    const deadline = new Deadline(this.#clock, timeoutMs, signal);
-    this.#pending.add(deadline);
-    deadline.onDispose = () => this.#pending.delete(deadline);
-    return deadline;
-  }
-
   async #whole(call: EngineCall, prefix: string): Promise<EngineAnswer> {
-    using late = this.#startDeadline(call, call.signal);
-    try {
-      const message = await send(this.address, { ...sendingOf(call, prefix), agent: this.#kept, signal: late.signal });
+    return this.#withDeadline(call, call.signal, async (signal) => {
+      const message = await send(this.address, { ...sendingOf(call, prefix), agent: this.#kept, signal });
       const status = message.statusCode ?? 0;
       call.onResponse?.(status);
       const body = await bodyOf(message).catch((error: unknown) => {
         throw error instanceof KvorumError ? error : unreachable(this.address, error);
       });
       return { status, headers: message.headers, body };
-    } catch (error) {
-      throw late.explain(error, `${call.method} ${call.path}`);
-    }
+    });
   }
 }
 

@@ -1,26 +1,36 @@
-import { Timer } from "./dial/index.ts";
+import type { Clock } from "./ports.ts";
 
-/** A signal that is given after so long, or earlier when another one is. Disposing ends the wait. */
+/** Aborts its signal after a timeout, or when the parent signal aborts. Dispose it after use. */
 export class Deadline implements Disposable {
   readonly #controller = new AbortController();
-  readonly #timer: Timer;
-  readonly #outer: AbortSignal | undefined;
+  readonly #timer: Disposable;
+  readonly #parent: AbortSignal | undefined;
+  #hasExpired = false;
 
-  constructor(ms: number, outer: AbortSignal | undefined) {
-    this.#timer = new Timer(ms, this.#give);
-    this.#outer = outer;
-    if (outer?.aborted === true) this.#give();
-    else outer?.addEventListener("abort", this.#give, { once: true });
+  constructor(clock: Clock, timeoutMs: number, parent: AbortSignal | undefined) {
+    this.#parent = parent;
+    this.#timer = clock.after(timeoutMs, () => {
+      this.#hasExpired = true;
+      this.abort();
+    });
+    if (parent?.aborted === true) this.abort();
+    else parent?.addEventListener("abort", this.abort, { once: true });
   }
 
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
 
-  [Symbol.dispose](): void {
-    this.#timer[Symbol.dispose]();
-    this.#outer?.removeEventListener("abort", this.#give);
+  /** Whether the timeout has elapsed. */
+  get hasExpired(): boolean {
+    return this.#hasExpired;
   }
 
-  readonly #give = (): void => this.#controller.abort();
+  /** Aborts the signal before the timeout. */
+  readonly abort = (): void => this.#controller.abort();
+
+  [Symbol.dispose](): void {
+    this.#timer[Symbol.dispose]();
+    this.#parent?.removeEventListener("abort", this.abort);
+  }
 }

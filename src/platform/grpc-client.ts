@@ -1,6 +1,7 @@
 import { type ClientHttp2Stream, connect, constants } from "node:http2";
 import type { Socket } from "node:net";
 import { ByteCollector } from "../base/byte-collector.ts";
+import { realClock } from "./clock.ts";
 import { Deadline } from "./deadline.ts";
 import { DialFault, type DialLimits, dial, dialSecure } from "./dial/index.ts";
 import { goAddress } from "./go-address.ts";
@@ -13,7 +14,7 @@ const LATE = failed(GRPC.deadlineExceeded, "context deadline exceeded");
 /** gRPC over HTTP/2 of this machine: one connection a call. gRPC docs, PROTOCOL-HTTP2. */
 export class RealGrpcClient implements GrpcClient {
   async call(request: GrpcRequest): Promise<GrpcAnswer> {
-    using late = new Deadline(request.timeoutMs, request.signal);
+    using late = new Deadline(realClock, request.timeoutMs, request.signal);
     try {
       return await exchange(await connected(request, { timeoutMs: request.timeoutMs, signal: late.signal }), request, late.signal);
     } catch (error) {

@@ -3,6 +3,7 @@ import { unescape as percentDecode } from "node:querystring";
 import { withBrackets } from "../base/bare-ipv6.ts";
 import { KvorumError, messageOf } from "../base/errors.ts";
 import { redactUrl } from "../base/redact-url.ts";
+import { realClock } from "./clock.ts";
 import { markAsHealthCheck } from "./connection-owner.ts";
 import { Deadline } from "./deadline.ts";
 import { codeOf, DialFault, type DialLimits, dialFault, dialUrl, rootOf, tlsFault } from "./dial/index.ts";
@@ -37,7 +38,7 @@ async function once(request: WebRequest, deadline: number): Promise<Outcome> {
   const fault = METHOD.test(request.method) ? url : `net/http: invalid method ${JSON.stringify(request.method)}`;
   if (typeof url === "string" || typeof fault === "string") throw new KvorumError("unavailable", String(fault));
   const timeoutMs = Math.max(0, deadline - performance.now());
-  using late = new Deadline(timeoutMs, request.signal);
+  using late = new Deadline(realClock, timeoutMs, request.signal);
   try {
     return await exchange(request, url, { timeoutMs, signal: late.signal });
   } catch (error) {

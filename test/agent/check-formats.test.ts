@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { worstOf } from "../../src/agent/checks/alias.ts";
-import { engineOf, unframed } from "../../src/agent/checks/docker.ts";
 import { decodeStatus, encodeRequest } from "../../src/agent/checks/grpc.ts";
 import { cutReport, programOutput } from "../../src/agent/checks/output.ts";
 import { Thresholds } from "../../src/agent/checks/thresholds.ts";
+import { engineOf, unframed } from "../../src/docker/index.ts";
 
 describe("the Docker Engine of checks", () => {
   it("is where DOCKER_HOST says: at a socket or a port, and else at the usual socket", () => {

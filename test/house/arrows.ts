@@ -34,7 +34,7 @@ export const ARROWS: Readonly<Record<string, readonly string[]>> = {
   runner: ["base", "platform", "model", "docker"],
   traffic: ["base", "platform", "model", "hostnet"],
   engine: ["base", "platform", "model", "callers", "docker"],
-  agent: ["base", "platform", "model", "filter", "gossip"],
+  agent: ["base", "platform", "model", "filter", "gossip", "docker"],
   http: ["base", "platform", "model", "callers", "acl"],
   dns: ["base", "platform", "model"],
   ui: [],

@@ -2,14 +2,13 @@ import { formatDurationMs } from "../../base/duration.ts";
 import { KvorumError, messageOf } from "../../base/errors.ts";
 import { isJsonObject, type JsonObject, writeJson } from "../../base/json.ts";
 import { parseJson } from "../../base/json-parse.ts";
+import { type EngineAddress, engineOf, unframed } from "../../docker/index.ts";
 import type { KeptOutput, WebAnswer, WebClient, WebRequest } from "../../platform/index.ts";
 import { DOCKER_STREAM_MAX_BYTES, PROGRAM_CHECK_TIMEOUT_MS } from "../limits.ts";
 import { programOutput } from "./output.ts";
 import { repeat } from "./schedule.ts";
 import { statusOf } from "./script.ts";
 import type { CheckDependencies, CheckJob, CheckRunner, Finding } from "./types.ts";
-
-const DEFAULT_DOCKER_HOST = "unix:///var/run/docker.sock";
 
 /** Runs a program within a container, by the Docker Engine API. Consul docs, checks: Docker. */
 export function dockerCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
@@ -31,7 +30,7 @@ async function run(
   const container = definition.dockerContainerId;
   const shell = definition.shell === "" ? [] : [definition.shell, "-c"];
   const timeoutMs = definition.timeoutMs > 0 ? definition.timeoutMs : PROGRAM_CHECK_TIMEOUT_MS;
-  const engine = new Engine(web, engineOf(dockerHost), { timeoutMs, signal });
+  const engine = new ExecClient(web, engineOf(dockerHost), { timeoutMs, signal });
   if (last.id !== undefined && (await engine.runs(last.id))) {
     return { status: "critical", output: `Timed out (${formatDurationMs(timeoutMs)}) running check: its program still runs in container ${container}` };
   }
@@ -50,21 +49,11 @@ async function run(
   return { status: statusOf(typeof exitCode === "number" ? exitCode : undefined), output };
 }
 
-/** Where a Docker Engine listens: at a socket of this machine, or at a port. */
-export interface EngineAddress {
-  readonly url: string;
-  readonly socketPath: string | undefined;
-}
-
-/** What `DOCKER_HOST` says: `unix://` and a path, or `tcp://` and an address; empty: the usual socket. Throws `unavailable` for anything else. */
-export function engineOf(dockerHost: string): EngineAddress {
-  const [, scheme, rest = ""] = /^(unix|tcp|http):\/\/(.+)$/.exec(dockerHost === "" ? DEFAULT_DOCKER_HOST : dockerHost) ?? [];
-  if (scheme === undefined) throw new KvorumError("unavailable", `Invalid Docker host "${dockerHost}": it begins with neither unix:// nor tcp://`);
-  return scheme === "unix" ? { url: "http://docker", socketPath: rest } : { url: `http://${rest.replace(/\/+$/, "")}`, socketPath: undefined };
-}
-
-/** The few calls that a check needs. Docker Engine API, exec. */
-class Engine {
+/**
+ * Calls the Engine API's exec endpoints. It uses the checks' web client instead of `docker/engine.ts`
+ * so that errors match Consul's, and long or unfinished output is truncated instead of rejected.
+ */
+class ExecClient {
   readonly #web: WebClient;
   readonly #at: EngineAddress;
   readonly #limits: Pick<WebRequest, "timeoutMs"> & { readonly signal: AbortSignal };
@@ -118,17 +107,6 @@ class Engine {
     const value = parseJson(kept.toString("utf8"));
     return isJsonObject(value) ? value : {};
   }
-}
-
-/** Docker's stream without a terminal: frames of a byte that names the stream, three of nothing, four of length. */
-export function unframed(stream: Buffer): Buffer {
-  const parts: Buffer[] = [];
-  for (let at = 0; at + 8 <= stream.length; ) {
-    const length = stream.readUInt32BE(at + 4);
-    parts.push(stream.subarray(at + 8, at + 8 + length));
-    at += 8 + length;
-  }
-  return Buffer.concat(parts);
 }
 
 function tail(bytes: Buffer, limit: number): KeptOutput {

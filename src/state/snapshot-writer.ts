@@ -83,10 +83,3 @@ export class ChunkWriter {
     this.#buffer = larger;
   }
 }
-
-/** One record alone. */
-export function encodeRecord(record: number, value: unknown): Buffer {
-  const writer = new ChunkWriter();
-  writer.add(record, value);
-  return writer.take();
-}

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import type { KvWrite, TxnOp } from "../../src/model/index.ts";
 import { inspectSnapshot, StateStore, WatchSet } from "../../src/state/index.ts";
 import { END, HEADER, STAGED } from "../../src/state/snapshot-format.ts";
-import { encodeRecord } from "../../src/state/snapshot-writer.ts";
+import { ChunkWriter } from "../../src/state/snapshot-writer.ts";
 import { Tables } from "../../src/state/tables/tables.ts";
 import { numbers } from "../support/numbers.ts";
 import { SAMPLE_AUTOPILOT } from "../support/samples.ts";
@@ -233,3 +233,9 @@ describe("snapshots of the state", () => {
     );
   });
 });
+
+function encodeRecord(record: number, value: unknown): Buffer {
+  const writer = new ChunkWriter();
+  writer.add(record, value);
+  return writer.take();
+}

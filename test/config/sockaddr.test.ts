@@ -83,6 +83,9 @@ describe("fillAddress (go-sockaddr templates)", () => {
     ['{{ GetAllInterfaces | include "flags" "shiny" }}', /unknown interface flag: "shiny"/],
     ["{{ GetInterfaceIP }}", /wrong number of args: want 1 got 0/],
     ["{{ GetPrivateIP", /unclosed action/],
+    ['{{ GetInterfaceIP "eth0 }}', /unexpected unterminated quoted string in command/],
+    ["{{ GetAllInterfaces | limit 1.5 }}", /unexpected "\." in command/],
+    ["{{ range $i, $one := GetAllInterfaces }}{{ end }}", /unexpected "," in command/],
     ["{{ }}", /missing value for command/],
     ["{{ ( GetPrivateIP }}", /unclosed left paren/],
     ["{{ if true }}", /unexpected EOF/],
@@ -92,6 +95,13 @@ describe("fillAddress (go-sockaddr templates)", () => {
   ];
   for (const [template, message] of faults)
     it(`refuses ${template}`, () => assert.throws(() => fillAddress(template, () => INTERFACES), { name: "ConfigError", message }));
+
+  for (const template of ['{{ "a" | }}', '{{ "a"   -}} ', "{{ if false }}b{{ else if false }}c{{ else }}a{{ end }}"])
+    it(`evaluates ${template} as Go does`, () =>
+      assert.equal(
+        fillAddress(template, () => INTERFACES),
+        "a",
+      ));
 
   it("looks at all interfaces, large networks first, where no default route is known", () => {
     assert.equal(

@@ -40,20 +40,24 @@ export interface Template {
   readonly nodes: readonly Node[];
 }
 
-const DEPTH_MAX = 100;
+export const DEPTH_MAX = 100;
 
 /** Reads a template of Go's text/template: pipes, variables, `if`, `with`, `range`, comments. Templates within templates are not known. Throws `TemplateFault`. */
 export function parseTemplate(name: string, text: string): Template {
   try {
-    const reader = new Reader(partsOf(text), text.length);
-    const { nodes, stopped } = reader.list(0);
-    if (stopped !== undefined) throw new SyntaxFault(`unexpected {{${stopped.word}}}`, stopped.at);
-    return { name, text, nodes };
+    return { name, text, nodes: parseNodes(text) };
   } catch (error) {
     if (!(error instanceof SyntaxFault)) throw error;
     const [where] = placeOf(name, text, error.at).split(/:\d+$/);
     throw new TemplateFault(`template: ${where}: ${error.message}`, { cause: error });
   }
+}
+
+/** Parses a template into its syntax tree. Throws `SyntaxFault`, whose message has no location. */
+export function parseNodes(text: string): readonly Node[] {
+  const { nodes, stopped } = new Reader(partsOf(text), text.length).list(0);
+  if (stopped !== undefined) throw new SyntaxFault(`unexpected {{${stopped.word}}}`, stopped.at);
+  return nodes;
 }
 
 interface Stop {
@@ -75,7 +79,7 @@ class Reader {
 
   /** Up to the word that ends the list. */
   list(depth: number): { readonly nodes: readonly Node[]; readonly stopped: Stop | undefined } {
-    if (depth > DEPTH_MAX) throw new SyntaxFault("exceeded maximum nesting depth", this.#end);
+    if (depth > DEPTH_MAX) throw new SyntaxFault("exceeded maximum nesting depth", this.#end, "too-deep");
     const nodes: Node[] = [];
     for (;;) {
       const part = this.#parts[this.#next++];
@@ -131,7 +135,7 @@ class PipeReader {
   }
 
   #pipe(depth: number): Pipe {
-    if (depth > DEPTH_MAX) throw new SyntaxFault("exceeded maximum nesting depth", this.#end);
+    if (depth > DEPTH_MAX) throw new SyntaxFault("exceeded maximum nesting depth", this.#end, "too-deep");
     const { variables, declares } = this.#variables();
     const commands: Operand[][] = [[]];
     for (;;) {
@@ -144,6 +148,8 @@ class PipeReader {
         commands.push([]);
       } else commands.at(-1)?.push(this.#operand(depth));
     }
+    // Go accepts a trailing "|".
+    if (commands.length > 1 && commands.at(-1)?.length === 0) commands.pop();
     if (commands.at(-1)?.length === 0) throw new SyntaxFault("missing value for command", this.#end);
     return { variables, declares, commands };
   }

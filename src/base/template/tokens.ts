@@ -12,14 +12,16 @@ export type Part =
 /** What is wrong with the text, and where. */
 export class SyntaxFault extends Error {
   readonly at: number;
-  constructor(message: string, at: number) {
+  readonly code: "invalid" | "too-deep" | "unterminated-string";
+  constructor(message: string, at: number, code: SyntaxFault["code"] = "invalid") {
     super(message);
     this.at = at;
+    this.code = code;
   }
 }
 
 const WORDS: readonly (readonly [Token["kind"], RegExp])[] = [
-  ["space", /[ \t\r\n]+/y],
+  ["space", /(?:[ \t\r\n](?!-\}\}))+/y],
   ["text", /"(?:\\.|[^"\\\n])*"|`[^`]*`/y],
   ["character", /'(?:\\.|[^'\\\n])+'/y],
   ["number", /[+-]?(?:0[xX][0-9a-fA-F_]+|(?:\d[\d_]*)?\.?\d+(?:[eE][+-]?\d+)?)/y],
@@ -75,7 +77,7 @@ function tokenAt(text: string, at: number): Token {
     const found = word.exec(text);
     if (found !== null) return { kind, text: found[0], at };
   }
-  if (text[at] === '"' || text[at] === "`") throw new SyntaxFault(`unterminated ${text[at] === '"' ? "" : "raw "}quoted string`, at);
+  if (text[at] === '"' || text[at] === "`") throw new SyntaxFault(`unterminated ${text[at] === '"' ? "" : "raw "}quoted string`, at, "unterminated-string");
   const [character = ""] = text.slice(at, at + 2);
   throw new SyntaxFault(`unexpected ${JSON.stringify(character)} in command`, at);
 }

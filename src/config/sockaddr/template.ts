@@ -1,10 +1,11 @@
 import { unreachable } from "../../base/assert.ts";
+import { type Command, DEPTH_MAX, type Node, type Operand, type Pipe, parseNodes } from "../../base/template/syntax.ts";
+import { SyntaxFault } from "../../base/template/tokens.ts";
 import { ConfigError } from "../decode.ts";
 import type { ListInterfaces, NetInterface } from "../interfaces.ts";
 import { attribute, TemplateFault, textOf } from "./address.ts";
 import { FUNCTIONS, isAddresses, type Value } from "./functions.ts";
 import { isNotPublic } from "./networks.ts";
-import { type Command, type Node, type Operand, type Pipe, parseTemplate, SyntaxFault } from "./syntax.ts";
 
 /**
  * Fills in `{{ … }}` in an address in the language of HashiCorp's go-sockaddr, such as `{{ GetInterfaceIP "eth0" }}` or
@@ -15,12 +16,14 @@ export function fillAddress(text: string, interfaces: ListInterfaces): string {
   if (!text.includes("{{")) return text.trim();
   const quoted = JSON.stringify(text);
   try {
-    const nodes = parseTemplate(text);
+    const nodes = parseNodes(text);
     checkNames(nodes);
     return new Filling(interfaces()).list(nodes).trim();
   } catch (error) {
     if (error instanceof SyntaxFault)
-      throw new ConfigError(`error parsing ${quoted}: unable to parse template ${quoted}: template: sockaddr.Parse:1: ${error.message}`, { cause: error });
+      throw new ConfigError(`error parsing ${quoted}: unable to parse template ${quoted}: template: sockaddr.Parse:1: ${describeSyntaxError(error)}`, {
+        cause: error,
+      });
     if (error instanceof TemplateFault)
       throw new ConfigError(`error parsing ${quoted}: unable to execute sockaddr input ${quoted}: ${error.message}`, { cause: error });
     throw error;
@@ -42,22 +45,29 @@ export function singlePipes(text: string): readonly string[] {
   return /\{\{-?\s*(?:if|range|with|\$)/.test(text) ? [] : (text.match(/\{\{.*?\}\}/g) ?? []);
 }
 
+function describeSyntaxError({ code, message }: SyntaxFault): string {
+  if (code === "too-deep") return `nested deeper than ${DEPTH_MAX} levels`;
+  return code === "unterminated-string" ? `unexpected ${message} in command` : message;
+}
+
 /** Functions are looked up before anything runs, as in Go: a name in a branch that is not taken counts too. */
 function checkNames(nodes: readonly Node[]): void {
   for (const node of nodes) {
     if (node.kind === "text") continue;
     checkPipe(node.pipe);
-    if (node.kind === "pipe") continue;
+    if (node.kind === "print") continue;
     checkNames(node.then);
     checkNames(node.otherwise);
   }
 }
 
 function checkPipe(pipe: Pipe): void {
+  if (pipe.variables.length > 1) throw new SyntaxFault('unexpected "," in command', 0);
   for (const operand of pipe.commands.flat()) {
     if (operand.kind === "pipe") checkPipe(operand.pipe);
-    if (operand.kind === "name" && !["true", "false"].includes(operand.name) && !FUNCTIONS.has(operand.name))
-      throw new SyntaxFault(`function ${JSON.stringify(operand.name)} not defined`);
+    if (operand.kind === "function" && !FUNCTIONS.has(operand.name)) throw new SyntaxFault(`function ${JSON.stringify(operand.name)} not defined`, operand.at);
+    if (operand.kind === "constant" && typeof operand.value === "number" && !Number.isInteger(operand.value))
+      throw new SyntaxFault('unexpected "." in command', operand.at);
   }
 }
 
@@ -79,9 +89,9 @@ class Filling {
     switch (node.kind) {
       case "text":
         return node.text;
-      case "pipe": {
+      case "print": {
         const value = this.#pipe(node.pipe);
-        return node.pipe.assigns === undefined ? shown(value) : "";
+        return node.pipe.variables.length === 0 ? shown(value) : "";
       }
       case "if": {
         const holds = isTrue(this.#pipe(node.pipe));
@@ -109,18 +119,18 @@ class Filling {
     return text;
   }
 
-  #pipe({ commands, assigns }: Pipe): Value {
+  #pipe({ commands, variables }: Pipe): Value {
     let value: Value | undefined;
     for (const command of commands) value = this.#command(command, value);
     const result = value ?? "";
-    if (assigns !== undefined) this.#variables.set(assigns, result);
+    for (const name of variables) this.#variables.set(name, result);
     return result;
   }
 
   /** The result of the command before it is the last argument. */
   #command([head, ...given]: Command, piped: Value | undefined): Value {
     if (head === undefined) throw new TemplateFault("missing value for command");
-    const call = head.kind === "name" ? FUNCTIONS.get(head.name) : undefined;
+    const call = head.kind === "function" ? FUNCTIONS.get(head.name) : undefined;
     if (call === undefined) {
       if (given.length > 0 || piped !== undefined) throw new TemplateFault(`can't give argument to non-function ${nameOf(head)}`);
       return this.#operand(head);
@@ -137,40 +147,41 @@ class Filling {
 
   #operand(operand: Operand): Value {
     switch (operand.kind) {
-      case "text":
-        return operand.text;
-      case "number":
+      case "constant":
+        if (operand.value === undefined) throw new SyntaxFault('function "nil" not defined', operand.at);
         return operand.value;
       case "pipe":
-        return this.#pipe(operand.pipe);
+        return operand.path.reduce(readField, this.#pipe(operand.pipe));
       case "variable": {
         const value = this.#variables.get(operand.name);
-        if (value === undefined) throw new SyntaxFault(`undefined variable ${JSON.stringify(operand.name)}`);
-        return value;
+        if (value === undefined) throw new SyntaxFault(`undefined variable ${JSON.stringify(operand.name)}`, operand.at);
+        return operand.path.reduce(readField, value);
       }
-      case "field":
-        if (operand.name === "") return this.#dot;
-        if (isAddresses(this.#dot) || typeof this.#dot !== "object") throw new TemplateFault(`can't evaluate field ${operand.name}`);
-        return attribute(this.#dot, operand.name.toLowerCase());
-      case "name":
-        return operand.name === "true" || operand.name === "false" ? operand.name === "true" : this.#command([operand], undefined);
+      case "dot":
+        return operand.path.reduce(readField, this.#dot);
+      case "function":
+        return this.#command([operand], undefined);
       default:
         return unreachable(operand);
     }
   }
 }
 
+function readField(value: Value, name: string): Value {
+  if (isAddresses(value) || typeof value !== "object") throw new TemplateFault(`can't evaluate field ${name}`);
+  return attribute(value, name.toLowerCase());
+}
+
 function nameOf(operand: Operand): string {
   switch (operand.kind) {
-    case "text":
-      return JSON.stringify(operand.text);
-    case "number":
-      return String(operand.value);
+    case "constant":
+      return JSON.stringify(operand.value) ?? "nil";
     case "pipe":
       return "(…)";
-    case "name":
+    case "dot":
+      return operand.path.join(".");
+    case "function":
     case "variable":
-    case "field":
       return operand.name;
     default:
       return unreachable(operand);

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
-import { type BlockList, isIPv6 } from "node:net";
 import { unreachable } from "../base/assert.ts";
 import { KvorumError } from "../base/errors.ts";
+import { matchesAnySubnet, type Subnet } from "../base/subnet.ts";
 import { ANONYMOUS_SECRET } from "../model/index.ts";
 import { type ConnectionOwner, connectionOwner } from "../platform/index.ts";
 import { findUntrustedSite, type TrustedSites } from "./browser.ts";
@@ -23,7 +23,7 @@ export type Privilege =
 
 export interface CallerPolicy extends TrustedSites {
   /** `http_config.allow_admin_from`. */
-  readonly adminNetworks: BlockList;
+  readonly adminNetworks: readonly Subnet[];
   /** ACLs are enabled with `default_policy = "deny"`. */
   readonly aclsDenyByDefault: boolean;
   /** `enable_script_checks`. */
@@ -69,7 +69,7 @@ async function findRejection(policy: CallerPolicy, { socket }: IncomingMessage, 
   if (!always && !policy.mayBeRestricted()) return undefined;
   const { remoteAddress = "" } = socket;
   const owner = await connectionOwner(socket);
-  const isListed = owner.kind !== "health-check" && policy.adminNetworks.check(remoteAddress, isIPv6(remoteAddress) ? "ipv6" : "ipv4");
+  const isListed = owner.kind !== "health-check" && matchesAnySubnet(policy.adminNetworks, remoteAddress);
   const reason = isListed ? undefined : describeUnprivileged(owner, remoteAddress);
   return reason !== undefined && (always || (await policy.isRestricted())) ? reason : undefined;
 }

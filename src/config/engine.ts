@@ -1,4 +1,4 @@
-import { parseCidr } from "./ip.ts";
+import { parseCidr } from "../base/subnet.ts";
 import type { Reader } from "./reader.ts";
 import type { EngineSettings } from "./runtime.ts";
 

@@ -1,7 +1,8 @@
+import { parseCidr } from "../base/subnet.ts";
 import { singleAddress } from "./addresses.ts";
 import { ConfigError, listErrors } from "./decode.ts";
 import type { ListInterfaces } from "./interfaces.ts";
-import { joinHostPort, parseCidr } from "./ip.ts";
+import { joinHostPort } from "./ip.ts";
 import type { Reader } from "./reader.ts";
 import type { GossipSettings, PoolSettings, Ports } from "./runtime.ts";
 import { type SettingEntry, type ValuesOf, valuesOf } from "./table/entry.ts";

@@ -1,5 +1,6 @@
 import { isIP } from "node:net";
 import { ipBytes, ipNumber } from "../base/ip.ts";
+import { containsAddress, parseCidr } from "../base/subnet.ts";
 
 /** Where something listens or is reached: `127.0.0.1:8500`, `[::1]:8500` or, for HTTP only, `unix:///run/kvorum.sock`. */
 export type ListenAddress = string;
@@ -32,19 +33,5 @@ export function ipBits(ip: string): bigint | undefined {
 
 /** Whether `ip` lies in `cidr`, such as `10.0.0.0/8`; false for different families. */
 export function inNetwork(ip: string, cidr: string): boolean {
-  const network = parseCidr(cidr);
-  const bits = ipBits(bare(ip));
-  if (network === undefined || bits === undefined || ipFamily(ip) !== network.family) return false;
-  const shift = BigInt((network.family === 4 ? 32 : 128) - network.length);
-  return bits >> shift === network.bits >> shift;
-}
-
-/** A network in CIDR form; `undefined` when it is none. */
-export function parseCidr(text: string): { readonly bits: bigint; readonly length: number; readonly family: 4 | 6 } | undefined {
-  const match = /^(.+)\/(\d{1,3})$/.exec(text);
-  const family = ipFamily(match?.[1] ?? "");
-  const bits = ipBits(match?.[1] ?? "");
-  const length = Number(match?.[2]);
-  if (family === undefined || bits === undefined || length > (family === 4 ? 32 : 128)) return undefined;
-  return { bits, length, family };
+  return containsAddress(parseCidr(cidr), bare(ip));
 }

@@ -1,8 +1,8 @@
+import { parseCidr } from "../base/subnet.ts";
 import type { Addresses } from "./addresses.ts";
 import { ConfigError } from "./decode.ts";
 import { checkDefinitions } from "./definition-rules.ts";
 import { keysWithEffect } from "./effects.ts";
-import { parseCidr } from "./ip.ts";
 import type { Reader } from "./reader.ts";
 import type { Ports, RuntimeConfig } from "./runtime.ts";
 import { checkCombinations, checkSections } from "./section-rules.ts";

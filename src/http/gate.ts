@@ -1,5 +1,5 @@
-import { BlockList, isIP } from "node:net";
 import { KvorumError } from "../base/errors.ts";
+import { matchesAnySubnet, parseCidr, type Subnet } from "../base/subnet.ts";
 import type { HttpConfig } from "./ports.ts";
 
 interface Limits {
@@ -9,14 +9,14 @@ interface Limits {
 /** Who may do what by configuration, and how often: `http_config.block_endpoints`, `allow_write_http_from`, and limits for each client. */
 export class Gate {
   readonly #blocked: readonly string[];
-  readonly #writers: BlockList | undefined;
+  readonly #writers: readonly Subnet[] | undefined;
   readonly #limits: Limits | undefined;
 
   /** Without `limits`: for what the agent asks itself, on behalf of a request that was counted. */
   constructor(config: Pick<HttpConfig, "blockEndpoints" | "allowWriteHttpFrom">, limits?: Limits) {
     this.#limits = limits;
     this.#blocked = config.blockEndpoints;
-    this.#writers = config.allowWriteHttpFrom.length === 0 ? undefined : networks(config.allowWriteHttpFrom);
+    this.#writers = config.allowWriteHttpFrom.length === 0 ? undefined : config.allowWriteHttpFrom.map(parseWriterNetwork);
   }
 
   blocks(path: string): boolean {
@@ -31,8 +31,7 @@ export class Gate {
   /** Throws `permission-denied` when this client may only read. */
   checkWrite(remoteAddress: string | undefined): void {
     if (this.#writers === undefined) return;
-    const address = plainAddress(remoteAddress ?? "");
-    if (isIP(address) === 0 || !this.#writers.check(address, isIP(address) === 6 ? "ipv6" : "ipv4")) {
+    if (!matchesAnySubnet(this.#writers, remoteAddress ?? "")) {
       throw new KvorumError("permission-denied", "Access is restricted");
     }
   }
@@ -43,17 +42,8 @@ export function plainAddress(address: string): string {
   return address.startsWith("::ffff:") && address.includes(".") ? address.slice(7) : address;
 }
 
-/** Throws `config` for what is no network. */
-function networks(blocks: readonly string[]): BlockList {
-  const list = new BlockList();
-  for (const block of blocks) {
-    const [address = "", bits = ""] = block.split("/");
-    const family = isIP(address);
-    const prefix = Number(bits);
-    if (family === 0 || bits === "" || !Number.isInteger(prefix) || prefix < 0 || prefix > (family === 4 ? 32 : 128)) {
-      throw new KvorumError("config", `Cannot read the network ${JSON.stringify(block)} in allow_write_http_from`);
-    }
-    list.addSubnet(address, prefix, family === 6 ? "ipv6" : "ipv4");
-  }
-  return list;
+function parseWriterNetwork(cidr: string): Subnet {
+  const subnet = parseCidr(cidr);
+  if (subnet === undefined) throw new KvorumError("config", `Cannot read the network ${JSON.stringify(cidr)} in allow_write_http_from`);
+  return subnet;
 }

@@ -1,4 +1,5 @@
 import { isIPv4 } from "node:net";
+import { containsAddress, parseSubnet } from "../base/subnet.ts";
 import type { NetworkRow, TrafficService, TrafficTask } from "../model/index.ts";
 import type { VirtualAddresses } from "./ports.ts";
 import { taskChanges } from "./task-changes.ts";
@@ -104,7 +105,7 @@ export class ServiceNames {
   /** For containers that are no tasks: the networks whose subnets their address is in. */
   #networksAround(address: string): readonly string[] {
     if (!isIPv4(address)) return [];
-    return [...this.#subnets, ...this.#attachedAddresses].filter(([, other]) => isInSubnet(address, other)).map(([networkId]) => networkId);
+    return [...this.#subnets, ...this.#attachedAddresses].filter(([, other]) => containsAddress(parseSubnet(other), address)).map(([networkId]) => networkId);
   }
 }
 
@@ -146,17 +147,6 @@ function addressesOf({ name, hostname, networks }: TrafficTask, asked: Asked): r
 
 function hasAlias({ aliases }: TrafficTask["networks"][number], name: string): boolean {
   return aliases.some((alias) => alias.toLowerCase() === name);
-}
-
-function isInSubnet(address: string, other: string): boolean {
-  const [network = "", bits = "32"] = other.split("/");
-  if (!isIPv4(network)) return false;
-  const size = 2 ** (32 - Number(bits));
-  return Math.floor(numberOf(address) / size) === Math.floor(numberOf(network) / size);
-}
-
-function numberOf(address: string): number {
-  return address.split(".").reduce((sum, part) => 256 * sum + Number(part), 0);
 }
 
 /** Without its prefix length. */

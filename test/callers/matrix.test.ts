@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import type { IncomingMessage } from "node:http";
-import { BlockList } from "node:net";
 import { describe, it } from "node:test";
 import { KvorumError } from "../../src/base/errors.ts";
+import { parseCidrs } from "../../src/base/subnet.ts";
 import type { CallerPolicy } from "../../src/callers/index.ts";
 import { handle } from "../../src/http/access.ts";
 import { emptyAnswer } from "../../src/http/answer.ts";
@@ -17,8 +17,7 @@ import { sampleFor } from "../cluster/gate/http-samples.ts";
 
 const TARGETS = { server: { address: "192.0.2.1", serverAddress: "192.0.2.1:8300" }, ids: { session: "s", query: "q", node: "n", task: "t" } };
 const TABLE = new RouteTable(ROUTES);
-const adminNetworks = new BlockList();
-adminNetworks.addSubnet("198.51.100.0", 24);
+const adminNetworks = parseCidrs(["198.51.100.0/24"]);
 
 const UNRESTRICTED: CallerPolicy = {
   ownNames: ["node1", "*.consul"],

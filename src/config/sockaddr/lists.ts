@@ -1,5 +1,6 @@
+import { parseCidr } from "../../base/subnet.ts";
 import type { NetInterface } from "../interfaces.ts";
-import { inNetwork, ipBits, parseCidr } from "../ip.ts";
+import { inNetwork, ipBits } from "../ip.ts";
 import { attribute, flagsOf, sizeOf, TemplateFault, textOf } from "./address.ts";
 import { inRfc, isForwardable, isSpecial } from "./networks.ts";
 

@@ -1,5 +1,5 @@
-import { BlockList, isIPv6 } from "node:net";
 import { hostname } from "node:os";
+import { parseCidrs } from "../../base/subnet.ts";
 import type { CallerPolicy } from "../../callers/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { Backend, ClusterRow } from "../../model/index.ts";
@@ -16,7 +16,7 @@ export function buildCallerPolicy({ config, swarmState }: NodeOptions, backend: 
     ownNames: ownNamesOf(config).map(normalizeName),
     allowedHosts: config.http.allowedHosts.map(normalizeName),
     corsOrigin: corsHeader?.[1] ?? "",
-    adminNetworks: blockListOf(config.http.allowAdminFrom),
+    adminNetworks: parseCidrs(config.http.allowAdminFrom),
     aclsDenyByDefault: aclsDenyByDefault(config),
     runsScriptChecks: config.agent.remotePrograms,
     mayBeRestricted: () => swarmState !== undefined || localCluster()?.restricted === true,
@@ -39,13 +39,4 @@ function ownNamesOf({ nodeName, dns }: RuntimeConfig): readonly string[] {
 
 function normalizeName(name: string): string {
   return name.toLowerCase().replace(/\.$/, "");
-}
-
-function blockListOf(cidrs: readonly string[]): BlockList {
-  const list = new BlockList();
-  for (const cidr of cidrs) {
-    const [address = "", bits] = cidr.split("/");
-    list.addSubnet(address, Number(bits), isIPv6(address) ? "ipv6" : "ipv4");
-  }
-  return list;
 }

@@ -1,5 +1,5 @@
+import { addressText, contains, parseSubnet, type Subnet, sizeOf } from "../../base/subnet.ts";
 import type { NetworkIpam } from "../../model/index.ts";
-import { addressText, contains, parseSubnet, type Subnet, sizeOf } from "./subnet.ts";
 
 /** The addresses of one subnet of a network. Each is given again only after all others were. */
 export class AddressPool {

@@ -1,8 +1,8 @@
+import { addressText, contains, overlap, parseSubnet, type Subnet, sizeOf, subnetText } from "../../base/subnet.ts";
 import { type ClusterRow, type NetworkIpam, type NetworkRow, OVERLAY_OPTIONS } from "../../model/index.ts";
 import type { SwarmView } from "../../state/index.ts";
 import { firstVxlanId } from "./limits.ts";
 import type { Networks } from "./networks.ts";
-import { addressText, contains, overlap, parseSubnet, type Subnet, sizeOf, subnetText } from "./subnet.ts";
 
 const VXLAN_OPTION = OVERLAY_OPTIONS.vxlanIds;
 /** VXLAN IDs have 24 bits. */

@@ -1,6 +1,6 @@
+import { contains, parseSubnet } from "../../base/subnet.ts";
 import type { NodeRow } from "../../model/index.ts";
 import { type Constraint, parseConstraint } from "./constraint.ts";
-import { contains, parseSubnet } from "./subnet.ts";
 
 export type NodeTest = (node: NodeRow) => boolean;
 

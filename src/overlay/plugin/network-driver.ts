@@ -1,6 +1,6 @@
-import { BlockList, isIPv4 } from "node:net";
 import { BadRequestError } from "../../base/errors.ts";
 import { isJsonObject, type JsonObject } from "../../base/json.ts";
+import { containsAddress, parseCidr } from "../../base/subnet.ts";
 import type { EngineNetwork } from "../engine-network.ts";
 import { engineNetworkOf } from "../engine-network.ts";
 import { macOfAll } from "../reach.ts";
@@ -47,7 +47,7 @@ export function networkDriver(host: NetworkHost): Calls {
       const endpointId = textIn(request, "EndpointID");
       const { device, subnets } = await host.joins(textIn(request, "NetworkID"), endpointId);
       // The engine makes those of its own subnets, and fails where it finds one.
-      const others = subnets.filter((subnet) => endpoints.get(endpointId)?.some((address) => isIn(subnet, address)) === false);
+      const others = subnets.filter((subnet) => endpoints.get(endpointId)?.some((address) => containsAddress(parseCidr(subnet), address)) === false);
       const routes = others.map((subnet) => ({ Destination: subnet, RouteType: CONNECTED, NextHop: "" }));
       return { InterfaceName: { SrcName: device, DstPrefix: "eth" }, Gateway: "", StaticRoutes: routes, DisableGatewayService: false };
     },
@@ -66,14 +66,6 @@ export function networkDriver(host: NetworkHost): Calls {
     "NetworkDriver.DiscoverNew": () => ({}),
     "NetworkDriver.DiscoverDelete": () => ({}),
   };
-}
-
-function isIn(subnet: string, address: string): boolean {
-  const [first = "", bits] = subnet.split("/");
-  const family = isIPv4(first) ? "ipv4" : "ipv6";
-  const list = new BlockList();
-  list.addSubnet(first, Number(bits), family);
-  return isIPv4(address) === (family === "ipv4") && list.check(address, family);
 }
 
 export function textIn(request: JsonObject, name: string): string {

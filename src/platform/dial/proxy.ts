@@ -1,4 +1,5 @@
-import { BlockList, isIP } from "node:net";
+import { isIP } from "node:net";
+import { containsAddress, matchesAnySubnet, parseCidr, parseCidrs } from "../../base/subnet.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -36,29 +37,19 @@ function setting(env: Environment, name: string): string {
   return env[name] || env[name.toLowerCase()] || "";
 }
 
-const LOOPBACK = new BlockList();
-LOOPBACK.addSubnet("127.0.0.0", 8, "ipv4");
-LOOPBACK.addAddress("::1", "ipv6");
+const LOOPBACK = parseCidrs(["127.0.0.0/8", "::1/128"]);
 
 function isThisMachine(host: string): boolean {
-  return host === "localhost" || (isIP(host) !== 0 && LOOPBACK.check(host, isIP(host) === 6 ? "ipv6" : "ipv4"));
+  return host === "localhost" || matchesAnySubnet(LOOPBACK, host);
 }
 
 /** `*`, an IP, a network, `name` with all below it, `.name` and `*.name` with what is below it alone; each but the network with `:port` if wanted. */
 function isExcepted(item: string, host: string, port: string): boolean {
   if (item === "*") return true;
   const [, network = "", bits] = /^([^/]+)\/(\d+)$/.exec(item) ?? [];
-  if (bits !== undefined && isIP(network) !== 0) return isIP(host) === isIP(network) && isWithin(network, Number(bits), host);
+  if (bits !== undefined && isIP(network) !== 0) return containsAddress(parseCidr(item), host);
   const [, name = item, itsPort] = /^(\[[^\]]+\]|[^:]+):(\d+)$/.exec(item) ?? [];
   if (itsPort !== undefined && itsPort !== port) return false;
   const bare = name.replace(/^\[|\]$/g, "").replace(/^\*(?=\.)/, "");
   return bare.startsWith(".") ? host.endsWith(bare) : host === bare || (isIP(host) === 0 && host.endsWith(`.${bare}`));
-}
-
-function isWithin(network: string, bits: number, host: string): boolean {
-  const family = isIP(network) === 6 ? "ipv6" : "ipv4";
-  if (bits > (family === "ipv6" ? 128 : 32)) return false;
-  const list = new BlockList();
-  list.addSubnet(network, bits, family);
-  return list.check(host, family);
 }

@@ -1,12 +1,11 @@
-import { BlockList, isIP } from "node:net";
 import { BadRequestError } from "../../../base/errors.ts";
 import type { JsonObject } from "../../../base/json.ts";
+import { containsAddress, parseCidr } from "../../../base/subnet.ts";
 import type { Flags } from "../../flags.ts";
 import { splitAt } from "./values.ts";
 
 interface Subnet {
   readonly text: string;
-  readonly block: BlockList;
   ipRange?: string;
   gateway?: string;
   readonly others: Record<string, string>;
@@ -17,9 +16,9 @@ export function subnetsOf(flags: Flags): readonly JsonObject[] {
   const [ranges, gateways, others] = [flags.strings("ip-range"), flags.strings("gateway"), flags.strings("aux-address")];
   const texts = flags.strings("subnet");
   if (texts.length < ranges.length || texts.length < gateways.length) throw new BadRequestError("every ip-range or gateway must have a corresponding subnet");
-  const subnets = texts.map((text): Subnet => ({ text, block: blockOf(text), others: {} }));
+  const subnets = texts.map((text): Subnet => ({ text, others: {} }));
   for (const [at, { text }] of subnets.entries())
-    if (subnets.some((other, place) => place !== at && other.block.check(addressIn(text), familyOf(addressIn(text)))))
+    if (subnets.some((other, place) => place !== at && containsAddress(parseCidr(other.text), addressIn(text))))
       throw new BadRequestError("multiple overlapping subnet configuration is not supported");
   for (const range of ranges) home(subnets, addressIn(range), `no matching subnet for range ${range}`).ipRange = range;
   for (const gateway of gateways) home(subnets, gateway, `no matching subnet for gateway ${gateway}`).gateway = gateway;
@@ -35,25 +34,12 @@ export function subnetsOf(flags: Flags): readonly JsonObject[] {
   }));
 }
 
-/** What is no subnet is refused by the cluster, with the text as it was given. */
-function blockOf(text: string): BlockList {
-  const block = new BlockList();
-  const [address, bits] = splitAt(text, "/");
-  const family = isIP(address);
-  if (family !== 0 && /^\d+$/.test(bits) && Number(bits) <= (family === 4 ? 32 : 128)) block.addSubnet(address, Number(bits), familyOf(address));
-  return block;
-}
-
 function home(subnets: readonly Subnet[], address: string, otherwise: string): Subnet {
-  const subnet = subnets.find(({ block }) => isIP(address) !== 0 && block.check(address, familyOf(address)));
+  const subnet = subnets.find(({ text }) => containsAddress(parseCidr(text), address));
   if (subnet === undefined) throw new BadRequestError(otherwise);
   return subnet;
 }
 
 function addressIn(text: string): string {
   return splitAt(text, "/")[0];
-}
-
-function familyOf(address: string): "ipv4" | "ipv6" {
-  return isIP(address) === 6 ? "ipv6" : "ipv4";
 }

@@ -1,3 +1,5 @@
+import { isIP } from "node:net";
+import { containsAddress, parseCidr } from "../../../base/subnet.ts";
 import { type NetworkIpam, type NetworkRow, type NetworkSpec, newSwarmId } from "../../../model/index.ts";
 import { allocateNetwork } from "../../plan/index.ts";
 import { answer, bodyOf, type Call, type Handler, write } from "../call.ts";
@@ -7,7 +9,6 @@ import { findNetwork, rowsOf } from "../references.ts";
 import { networkCreate } from "../shapes/objects.ts";
 import type { Read } from "../shapes/shape.ts";
 import { checkNetworkOptions, listIgnoredOptions } from "./options.ts";
-import { isAddress, parseSubnet } from "./subnet.ts";
 
 type Given = Read<typeof networkCreate>;
 
@@ -26,7 +27,7 @@ export const createNetwork: Handler = async (call) => {
   // the engine takes an empty name for that of its own bridge
   if (Name === "") throw given.CheckDuplicate ? new EngineFault(409, "network with name  already exists") : failure("invalid name: ");
   for (const { Subnet = "" } of given.IPAM?.Config ?? []) {
-    if (parseSubnet(Subnet) === undefined) throw failure(`Invalid subnet ${Subnet} : invalid CIDR address: ${Subnet}`);
+    if (parseCidr(Subnet) === undefined) throw failure(`Invalid subnet ${Subnet} : invalid CIDR address: ${Subnet}`);
   }
   if (given.Scope === "local") throw new EngineFault(403, "cannot downgrade network scope for overlay networks");
   checkDnsName(Name);
@@ -48,8 +49,8 @@ function listAllocationWarnings({ view }: Call, network: ReturnType<typeof newNe
   if (allocated === undefined) return [];
   if ("fault" in allocated) return [`Tasks on this network have to wait: ${allocated.fault}`];
   return allocated.ipam.Config.flatMap(({ Subnet = "" }) => {
-    const contains = parseSubnet(Subnet);
-    const node = rowsOf(view.nodes).find(({ status }) => contains?.(status.address) === true);
+    const subnet = parseCidr(Subnet);
+    const node = rowsOf(view.nodes).find(({ status }) => containsAddress(subnet, status.address));
     if (node === undefined) return [];
     const name = node.description?.Hostname ?? node.id;
     return [`Subnet ${Subnet} contains the address ${node.status.address} of node ${name}, so published ports of tasks on this network will not work`];
@@ -88,13 +89,13 @@ function checkIpam(ipam: Given["IPAM"]): void {
   if (ipam === undefined) return;
   if (ipam.Driver !== "" && ipam.Driver !== "default") throw invalid(`error during lookup of plugin ${ipam.Driver}`);
   for (const { Subnet = "", IPRange = "", Gateway = "" } of ipam.Config) {
-    const contains = parseSubnet(Subnet);
-    if (contains === undefined) throw invalid(`ipam configuration: invalid subnet ${Subnet}`);
-    if (IPRange !== "" && parseSubnet(IPRange) === undefined) throw invalid(`ipam configuration: invalid range ${IPRange}`);
-    if (IPRange !== "" && !contains(IPRange.slice(0, IPRange.indexOf("/"))))
+    const subnet = parseCidr(Subnet);
+    if (subnet === undefined) throw invalid(`ipam configuration: invalid subnet ${Subnet}`);
+    if (IPRange !== "" && parseCidr(IPRange) === undefined) throw invalid(`ipam configuration: invalid range ${IPRange}`);
+    if (IPRange !== "" && !containsAddress(subnet, IPRange.slice(0, IPRange.indexOf("/"))))
       throw invalid(`ipam configuration: subnet ${Subnet} does not contain range ${IPRange}`);
-    if (Gateway !== "" && !isAddress(Gateway)) throw invalid(`ipam configuration: invalid gateway ${Gateway}`);
-    if (Gateway !== "" && !contains(Gateway)) throw invalid(`ipam configuration: subnet ${Subnet} does not contain gateway ${Gateway}`);
+    if (Gateway !== "" && isIP(Gateway) === 0) throw invalid(`ipam configuration: invalid gateway ${Gateway}`);
+    if (Gateway !== "" && !containsAddress(subnet, Gateway)) throw invalid(`ipam configuration: subnet ${Subnet} does not contain gateway ${Gateway}`);
   }
 }
 

@@ -1,29 +1,23 @@
-import { BlockList, isIPv6 } from "node:net";
+import { isIPv6 } from "node:net";
 import { networkInterfaces } from "node:os";
+import { containsAddress, parseCidr } from "../../../base/subnet.ts";
 
 /** RFC 6724, section 2.1: kinds of addresses, which is used first, and what goes together with what. */
 const KINDS = [
-  { prefix: ["::1", 128], precedence: 50 },
-  { prefix: ["fe80::", 10], precedence: 1 },
-  { prefix: ["fc00::", 7], precedence: 3 },
-  { prefix: ["2001::", 32], precedence: 5 },
-  { prefix: ["2002::", 16], precedence: 30 },
-  { prefix: ["::", 0], precedence: 40 },
+  { prefix: parseCidr("::1/128"), precedence: 50 },
+  { prefix: parseCidr("fe80::/10"), precedence: 1 },
+  { prefix: parseCidr("fc00::/7"), precedence: 3 },
+  { prefix: parseCidr("2001::/32"), precedence: 5 },
+  { prefix: parseCidr("2002::/16"), precedence: 30 },
+  { prefix: parseCidr("::/0"), precedence: 40 },
 ] as const;
 const IPV4 = { precedence: 35 };
-
-const lists = KINDS.map(({ prefix: [net, bits] }) => {
-  const list = new BlockList();
-  list.addSubnet(net, bits, "ipv6");
-  return list;
-});
 
 type Kind = (typeof KINDS)[number] | typeof IPV4;
 
 function kindOf(address: string): Kind {
   if (!isIPv6(address)) return IPV4;
-  const bare = address.replace(/%.*/, "");
-  return KINDS[lists.findIndex((list) => list.check(bare, "ipv6"))] ?? IPV4;
+  return KINDS.find(({ prefix }) => containsAddress(prefix, address)) ?? IPV4;
 }
 
 /** Puts first what this machine can speak to: addresses of kinds that it has itself, of those the most usual ones. RFC 6724, section 6, rules 1, 5 and 6. */

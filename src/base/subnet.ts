@@ -1,0 +1,88 @@
+import { ipBytes, ipNumber, ipOfNumber } from "./ip.ts";
+
+/** A range of IP addresses whose first bits are the same. */
+export interface Subnet {
+  readonly version: 4 | 6;
+  readonly first: bigint;
+  /** Length of the prefix. */
+  readonly bits: number;
+}
+
+const BITS = { 4: 32, 6: 128 } as const;
+const IPV4_MAPPED_PREFIX = 0xffffn << 32n;
+
+/** Reads `10.0.0.0/8`; bits behind the prefix are dropped. An address alone is a range of one. `undefined`: neither. */
+export function parseSubnet(text: string): Subnet | undefined {
+  const [ip = "", length, more] = text.trim().split("/");
+  const version = ip.includes(":") ? 6 : 4;
+  const bytes = ipBytes(ip);
+  const bits = length === undefined ? BITS[version] : Number(length);
+  if (bytes === undefined || more !== undefined || length === "" || !Number.isInteger(bits) || bits < 0 || bits > BITS[version]) return undefined;
+  const free = BigInt(BITS[version] - bits);
+  return { version, first: (ipNumber(bytes) >> free) << free, bits };
+}
+
+/** Parses strict CIDR notation: requires a prefix length, and rejects spaces and leading zeros. */
+export function parseCidr(text: string): Subnet | undefined {
+  const [, address = "", length = ""] = /^([^/]+)\/(\d{1,3})$/.exec(text) ?? [];
+  const plain = normalizeAddress(address);
+  return plain === undefined ? undefined : parseSubnet(`${plain}/${length}`);
+}
+
+/** Parses a list of CIDRs that has already been validated. */
+export function parseCidrs(texts: readonly string[]): readonly Subnet[] {
+  return texts.flatMap((text) => parseCidr(text) ?? []);
+}
+
+/** Reports whether `address` is an IP address in `subnet` and of the same IP version. */
+export function containsAddress(subnet: Subnet | undefined, address: string): boolean {
+  const host = parseHost(address);
+  return subnet !== undefined && host !== undefined && contains(subnet, host);
+}
+
+/**
+ * Reports whether `address` is in any of the subnets. An IPv4 address and its IPv4-mapped IPv6
+ * form are equivalent, because a dual-stack socket reports IPv4 peers in the mapped form.
+ */
+export function matchesAnySubnet(subnets: readonly Subnet[], address: string): boolean {
+  const host = parseHost(address);
+  if (host === undefined) return false;
+  const forms = [host];
+  if (host.version === 4) forms.push({ version: 6, first: IPV4_MAPPED_PREFIX + host.first, bits: 128 });
+  else if (host.first >> 32n === IPV4_MAPPED_PREFIX >> 32n) forms.push({ version: 4, first: host.first - IPV4_MAPPED_PREFIX, bits: 32 });
+  return subnets.some((subnet) => forms.some((form) => contains(subnet, form)));
+}
+
+function parseHost(address: string): Subnet | undefined {
+  const plain = normalizeAddress(address);
+  return plain === undefined ? undefined : parseSubnet(plain);
+}
+
+/** Strips an IPv6 zone. Returns `undefined` for stray characters or an octet with a leading zero. */
+function normalizeAddress(address: string): string | undefined {
+  const plain = address.includes(":") ? address.replace(/%[\w.:-]+$/, "") : address;
+  return /[^\da-f.:]|(?:^|:)0\d+\.|\.0\d/i.test(plain) ? undefined : plain;
+}
+
+/** How many addresses it has. */
+export function sizeOf({ version, bits }: Subnet): bigint {
+  return 1n << BigInt(BITS[version] - bits);
+}
+
+export function contains(whole: Subnet, part: Subnet): boolean {
+  return whole.version === part.version && part.bits >= whole.bits && part.first >= whole.first && part.first < whole.first + sizeOf(whole);
+}
+
+export function overlap(a: Subnet, b: Subnet): boolean {
+  return contains(a, b) || contains(b, a);
+}
+
+/** `10.0.0.0/8`. */
+export function subnetText(subnet: Subnet): string {
+  return `${addressText(subnet, 0n)}/${subnet.bits}`;
+}
+
+/** The address at a place in the range, without a prefix length. */
+export function addressText({ version, first }: Subnet, at: bigint): string {
+  return ipOfNumber(first + at, version);
+}

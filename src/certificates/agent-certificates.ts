@@ -1,6 +1,8 @@
-import { createPrivateKey, KeyObject, randomBytes, X509Certificate as SystemCertificate, webcrypto } from "node:crypto";
+import { createPrivateKey, KeyObject, X509Certificate as SystemCertificate, webcrypto } from "node:crypto";
 import { KvorumError } from "../base/errors.ts";
 import type { Authority, Issued } from "./types.ts";
+import { newKeys, newSerial, signCertificate } from "./x509.ts";
+import * as x509 from "./x509-package.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -26,14 +28,17 @@ export interface AgentCertificateRequest {
 
 /** Makes an authority for the agents of a cluster. `tls ca create`. */
 export async function createAgentAuthority({ days, now, onlyFor }: AgentAuthorityRequest): Promise<Authority> {
-  const { x509, keys, serial } = await begin();
-  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
-    serialNumber: serial,
-    name: [{ CN: [`Kvorum Agent CA ${BigInt(`0x${serial}`)}`] }],
+  const keys = await newKeys();
+  const serialNumber = newSerial();
+  const subject = [{ CN: [`Kvorum Agent CA ${BigInt(`0x${serialNumber}`)}`] }];
+  const certificate = await signCertificate({
+    serialNumber,
+    subject,
+    issuer: subject,
     notBefore: new Date(now),
     notAfter: new Date(now + days * DAY_MS),
-    signingAlgorithm: EC,
-    keys,
+    publicKey: keys.publicKey,
+    signingKey: keys.privateKey,
     extensions: [
       new x509.BasicConstraintsExtension(true, undefined, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature | x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true),
@@ -41,18 +46,17 @@ export async function createAgentAuthority({ days, now, onlyFor }: AgentAuthorit
       ...(onlyFor.length === 0 ? [] : [new x509.Extension(NAME_CONSTRAINTS, true, permitted(onlyFor))]),
     ],
   });
-  return { certificate: `${certificate.toString("pem").trim()}\n`, key: sec1(keys.privateKey) };
+  return { certificate, key: sec1(keys.privateKey) };
 }
 
 /** Issues a certificate of an authority whose key is an EC or RSA one in any PEM form. Rejects with `config` when the two do not belong together. `tls cert create`. */
 export async function issueAgentCertificate(authority: Authority, request: AgentCertificateRequest): Promise<Issued> {
-  const { x509, keys, serial } = await begin();
+  const keys = await newKeys();
   const signer = keyOf(authority);
   const issuer = new x509.X509Certificate(authority.certificate);
   const itsId = issuer.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId; // by whatever digest it was made
   const algorithm = algorithmOf(signer);
-  const certificate = await x509.X509CertificateGenerator.create({
-    serialNumber: serial,
+  const certificate = await signCertificate({
     subject: [{ CN: [request.commonName] }],
     issuer: issuer.subjectName,
     notBefore: new Date(request.now),
@@ -74,27 +78,12 @@ export async function issueAgentCertificate(authority: Authority, request: Agent
       ]),
     ],
   });
-  return { certificate: `${certificate.toString("pem").trim()}\n`, key: sec1(keys.privateKey) };
+  return { certificate, key: sec1(keys.privateKey) };
 }
 
-const EC = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 const CURVES: Readonly<Record<string, string>> = { prime256v1: "P-256", secp384r1: "P-384", secp521r1: "P-521" };
 /** RFC 5280 §4.2.1.10. */
 const NAME_CONSTRAINTS = "2.5.29.30";
-
-interface Begun {
-  readonly x509: typeof import("@peculiar/x509");
-  readonly keys: webcrypto.CryptoKeyPair;
-  readonly serial: string;
-}
-
-async function begin(): Promise<Begun> {
-  const x509 = await import("./x509-package.ts");
-  const keys = await webcrypto.subtle.generateKey(EC, true, ["sign", "verify"]);
-  const bytes = randomBytes(16);
-  bytes[0] = ((bytes[0] ?? 0) & 0x7f) | 0x01; // positive, as RFC 5280 asks
-  return { x509, keys, serial: bytes.toString("hex") };
-}
 
 function keyOf({ certificate, key }: Authority): KeyObject {
   const signer = createPrivateKey(key);

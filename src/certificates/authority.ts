@@ -1,3 +1,4 @@
+import type { AgentAuthorityRequest, AgentCertificateRequest } from "./agent-certificates.ts";
 import type { Authority, AuthorityFacts, CertificateRequest, Issued, IssueRequest } from "./types.ts";
 
 /** Makes an authority that signs itself, with `name` as its common name; `now` in milliseconds since 1970. */
@@ -25,6 +26,16 @@ export async function sign(authority: Authority, request: string, about: IssueRe
   return (await library()).sign(authority, request, about);
 }
 
+/** Creates a CA with Consul's certificate profile, for `tls ca create`. */
+export async function createAgentAuthority(request: AgentAuthorityRequest): Promise<Authority> {
+  return (await library()).createAgentAuthority(request);
+}
+
+/** Issues a certificate for `tls cert create`. Rejects with `config` if the CA key is unusable. */
+export async function issueAgentCertificate(authority: Authority, request: AgentCertificateRequest): Promise<Issued> {
+  return (await library()).issueAgentCertificate(authority, request);
+}
+
 let last: AuthorityFacts | undefined;
 
 /** Reads the certificate (PEM) of an authority. */
@@ -35,6 +46,6 @@ export async function describeAuthority(certificate: string): Promise<AuthorityF
 }
 
 /** Read when the first certificate is made: most agents start without making one, and should not wait for it. */
-function library(): Promise<typeof import("./x509.ts")> {
-  return import("./x509.ts");
+function library(): Promise<typeof import("./issuer.ts")> {
+  return import("./issuer.ts");
 }

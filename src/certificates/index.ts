@@ -1,5 +1,5 @@
-export { type AgentAuthorityRequest, type AgentCertificateRequest, createAgentAuthority, issueAgentCertificate, type Usage } from "./agent-certificates.ts";
-export { createAuthority, createRequest, crossSign, describeAuthority, issue, sign } from "./authority.ts";
+export type { AgentAuthorityRequest, AgentCertificateRequest, Usage } from "./agent-certificates.ts";
+export { createAgentAuthority, createAuthority, createRequest, crossSign, describeAuthority, issue, issueAgentCertificate, sign } from "./authority.ts";
 export { digestOf, formatJoinToken, type JoinToken, parseJoinToken } from "./join-token.ts";
 export { BACKDATED_MS } from "./limits.ts";
 export { isDue, isOver, lifetimeMs } from "./renewal.ts";

@@ -17,40 +17,45 @@ import {
   SubjectAlternativeNameExtension,
   SubjectKeyIdentifierExtension,
   X509Certificate,
+  type X509CertificateCreateWithKeyParams,
   X509CertificateGenerator,
 } from "./x509-package.ts";
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 const YEAR_MS = 365.25 * 86_400_000;
 
+/** Signs a certificate and returns it as PEM. Defaults to a random serial number and ECDSA P-256. */
+export async function signCertificate(template: X509CertificateCreateWithKeyParams): Promise<string> {
+  const certificate = await X509CertificateGenerator.create({ serialNumber: newSerial(), signingAlgorithm: ALGORITHM, ...template });
+  return `${certificate.toString("pem").trim()}\n`;
+}
+
 export async function createAuthority(name: string, now: number): Promise<Authority> {
   const keys = await newKeys();
-  const certificate = await X509CertificateGenerator.createSelfSigned({
-    serialNumber: newSerial(),
-    name: [{ CN: [name] }],
+  const subject = [{ CN: [name] }];
+  const certificate = await signCertificate({
+    subject,
+    issuer: subject,
     notBefore: new Date(now - BACKDATED_MS),
     notAfter: new Date(now + AUTHORITY_YEARS * YEAR_MS),
-    signingAlgorithm: ALGORITHM,
-    keys,
+    publicKey: keys.publicKey,
+    signingKey: keys.privateKey,
     extensions: [...authorityExtensions(1), await SubjectKeyIdentifierExtension.create(keys.publicKey)],
   });
-  return { certificate: pemOf(certificate), key: await keyPem(keys) };
+  return { certificate, key: await keyPem(keys) };
 }
 
 export async function crossSign({ certificate, key }: Authority, other: Authority, now: number): Promise<string> {
   const [signer, subject] = [new X509Certificate(certificate), new X509Certificate(other.certificate)];
-  const crossed = await X509CertificateGenerator.create({
-    serialNumber: newSerial(),
+  return signCertificate({
     subject: subject.subjectName,
     issuer: signer.subjectName,
     notBefore: new Date(now - BACKDATED_MS),
     notAfter: signer.notAfter,
-    signingAlgorithm: ALGORITHM,
     publicKey: await subject.publicKey.export(),
     signingKey: await signingKeyOf(key),
     extensions: [...authorityExtensions(0), ...(await keyIdentifiers(subject.publicKey, signer))],
   });
-  return pemOf(crossed);
 }
 
 export async function issue(authority: Authority, request: IssueRequest): Promise<Issued> {
@@ -96,13 +101,11 @@ function signingKeyOf(key: string): Promise<webcrypto.CryptoKey> {
 async function certify(authority: Authority, publicKey: webcrypto.CryptoKey, { subject, addresses, now, lifeMs }: IssueRequest): Promise<string> {
   const issuer = new X509Certificate(authority.certificate);
   const signingKey = await signingKeyOf(authority.key);
-  const certificate = await X509CertificateGenerator.create({
-    serialNumber: newSerial(),
+  return signCertificate({
     subject: [{ O: [subject.organization] }, { OU: [subject.unit] }, { CN: [subject.commonName] }],
     issuer: issuer.subjectName,
     notBefore: new Date(now - BACKDATED_MS),
     notAfter: new Date(now + lifeMs),
-    signingAlgorithm: ALGORITHM,
     publicKey,
     signingKey,
     extensions: [
@@ -113,22 +116,17 @@ async function certify(authority: Authority, publicKey: webcrypto.CryptoKey, { s
       ...(await keyIdentifiers(publicKey, issuer)),
     ],
   });
-  return pemOf(certificate);
 }
 
-function newKeys(): Promise<webcrypto.CryptoKeyPair> {
+export function newKeys(): Promise<webcrypto.CryptoKeyPair> {
   return webcrypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
 }
 
 /** Positive, as RFC 5280 asks. */
-function newSerial(): string {
+export function newSerial(): string {
   const bytes = randomBytes(16);
   bytes[0] = ((bytes[0] ?? 0) & 0x7f) | 0x01;
   return bytes.toString("hex");
-}
-
-function pemOf(certificate: X509Certificate): string {
-  return `${certificate.toString("pem").trim()}\n`;
 }
 
 async function keyPem({ privateKey }: webcrypto.CryptoKeyPair): Promise<string> {

@@ -1,14 +1,15 @@
-import { KvorumError, messageOf } from "../base/errors.ts";
+import { KvorumError } from "../base/errors.ts";
 import { asNodeId, type NodeId } from "../base/ids.ts";
 import type { Scope } from "../base/scope.ts";
 import { createRequest, isDue } from "../certificates/index.ts";
-import { type Clock, type Logger, pause } from "../platform/index.ts";
+import type { Clock, Logger } from "../platform/index.ts";
 import type { Rpc } from "../rpc/index.ts";
 import { newUuid } from "../server/index.ts";
 import { openDataFolder } from "../storage/index.ts";
 import type { AgentIdentity } from "./agent-security.ts";
-import { RENEWAL_AGAIN_MS, RENEWAL_LOOK_MS } from "./limits.ts";
+import { RENEWAL_AGAIN_MS } from "./limits.ts";
 import type { NodeOptions, RunningClient } from "./options.ts";
+import { runRenewalLoop } from "./renewal.ts";
 import type { ServerList } from "./server-list.ts";
 
 /** Makes a key and has a server sign its certificate. Rejects as `RunningClient.requestIdentity` does. */
@@ -32,23 +33,16 @@ export async function keepIdentity(
   signal: AbortSignal,
 ): Promise<void> {
   // Read each time: a rotation of the authority replaces the certificate too, perhaps by one with a shorter life.
-  const needsOne = (): boolean => client.identity === undefined || isDue(client.identity.certificate, clock.wall());
-  let told = "";
-  while (!signal.aborted) {
-    if (client.knownServers() > 0 && needsOne()) {
-      try {
-        const identity = await client.requestIdentity();
-        await client.identify(identity);
-        await store(identity);
-        logger.info("Got a certificate from the servers", { agent: client.id });
-      } catch (error) {
-        if (!(error instanceof KvorumError)) throw error;
-        if (told !== error.message) logger.warn("No certificate from the servers", { error: messageOf(error) });
-        told = error.message;
-      }
-    }
-    await pause(clock, needsOne() ? RENEWAL_AGAIN_MS : RENEWAL_LOOK_MS, signal);
-  }
+  const isNeeded = (): boolean => client.identity === undefined || isDue(client.identity.certificate, clock.wall());
+  const renew = async (): Promise<void> => {
+    if (client.knownServers() === 0) return;
+    const identity = await client.requestIdentity();
+    await client.identify(identity);
+    await store(identity);
+    logger.info("Got a certificate from the servers", { agent: client.id });
+  };
+  const onError = (error: string): void => logger.warn("No certificate from the servers", { error });
+  await runRenewalLoop({ clock, isNeeded, renew, retryMs: RENEWAL_AGAIN_MS, onError }, signal);
 }
 
 /** Who this agent is: kept in the data directory, which is this process's own. */

@@ -1,9 +1,8 @@
 import { KvorumError } from "../base/errors.ts";
 import { type Authority, isDue, issue } from "../certificates/index.ts";
 import { agentAuthorityOf, type NodeRole } from "../model/index.ts";
-import { type AgentIdentity, certificateOf, issuedBy, type RunningClient, type RunningNode, SWARM_DOMAIN, shownIn } from "../node/index.ts";
-import { type Clock, type Logger, pause } from "../platform/index.ts";
-import { RENEWAL_LOOK_MS } from "./limits.ts";
+import { type AgentIdentity, certificateOf, issuedBy, type RunningClient, type RunningNode, runRenewalLoop, SWARM_DOMAIN, shownIn } from "../node/index.ts";
+import type { Clock, Logger } from "../platform/index.ts";
 
 type Agent = RunningNode | RunningClient;
 
@@ -47,20 +46,14 @@ export interface RenewalOptions {
 
 /** Renews a certificate when half of its life is over. */
 export async function keepRenewed({ identity, renew, clock, logger }: RenewalOptions, signal: AbortSignal): Promise<void> {
-  let lastError = "";
-  while (!signal.aborted) {
-    const now = identity();
-    if (now !== undefined && isDue(now.certificate, clock.wall())) {
-      try {
-        await renew();
-        lastError = "";
-        logger.info("Renewed the certificate of this node");
-      } catch (error) {
-        if (!(error instanceof KvorumError)) throw error;
-        if (error.message !== lastError) logger.warn("Cannot renew the certificate of this node; trying again", { error: error.message });
-        lastError = error.message;
-      }
-    }
-    await pause(clock, RENEWAL_LOOK_MS, signal);
-  }
+  const isNeeded = (): boolean => {
+    const current = identity();
+    return current !== undefined && isDue(current.certificate, clock.wall());
+  };
+  const renewAndLog = async (): Promise<void> => {
+    await renew();
+    logger.info("Renewed the certificate of this node");
+  };
+  const onError = (error: string): void => logger.warn("Cannot renew the certificate of this node; trying again", { error });
+  await runRenewalLoop({ clock, isNeeded, renew: renewAndLog, onError }, signal);
 }

@@ -1,7 +1,5 @@
 /** Largest response to a join request. It holds a few certificates, keys and addresses. */
 export const MAX_JOIN_RESPONSE_BYTES = 4 * 1024 * 1024;
-/** How often a node looks whether half of its certificate's life is over. The shortest life is an hour, which leaves 30 attempts. */
-export const RENEWAL_LOOK_MS = 60_000;
 /** How long an agent waits before it asks its servers again to be taken for a node. */
 export const ENROL_AGAIN_MS = 500;
 /** A server that has not heard its leader for so long is not asked what there is to do. */

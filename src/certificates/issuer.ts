@@ -1,0 +1,6 @@
+// The only lazily loaded entry point for code that uses the X.509 library. The polyfill must run
+// before the library, and the bundler keeps that order only if the entry point imports it.
+import "./reflection.ts";
+
+export { createAgentAuthority, issueAgentCertificate } from "./agent-certificates.ts";
+export { createAuthority, createRequest, crossSign, describe, issue, sign } from "./x509.ts";

@@ -4,7 +4,7 @@ export { ConnectError } from "./connect-error.ts";
 export { type ConnectionOwner, connectionOwner, REPORTS_CONNECTION_OWNERS } from "./connection-owner.ts";
 export { nextCronTime } from "./cron.ts";
 export { Deadline } from "./deadline.ts";
-export { anyStrength, codeOf, createTimeoutSignal, dialFault, formatAddress, type HostPort, parseAddress, Timer } from "./dial/index.ts";
+export { anyStrength, codeOf, connectTo, createTimeoutSignal, dialFault, formatAddress, type HostPort, parseAddress, Timer } from "./dial/index.ts";
 export { asOwnerOf } from "./directory-owner.ts";
 export { goAddress } from "./go-address.ts";
 export { goJsonTime, goTime, parseJsonTime, parseTime } from "./go-time.ts";

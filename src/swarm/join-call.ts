@@ -1,10 +1,11 @@
 import { X509Certificate } from "node:crypto";
+import { once } from "node:events";
 import { request } from "node:http";
 import { connect, type TLSSocket } from "node:tls";
 import { collectBytes } from "../base/byte-collector.ts";
 import { digestOf, type JoinToken } from "../certificates/index.ts";
 import type { Admission } from "../model/index.ts";
-import { dialFault, parseAddress } from "../platform/index.ts";
+import { connectTo, dialFault, parseAddress } from "../platform/index.ts";
 import type { JoinGrant } from "./join-grant.ts";
 import { MAX_JOIN_RESPONSE_BYTES, REQUEST_MS } from "./limits.ts";
 import { Refusal } from "./refusal.ts";
@@ -31,22 +32,19 @@ export async function askToJoin(address: string, token: JoinToken | undefined, a
   }
 }
 
-function dial(address: string): Promise<TLSSocket> {
+async function dial(address: string): Promise<TLSSocket> {
   const { host, port } = parseAddress(address);
-  return new Promise((resolve, reject) => {
-    // Whom to trust is in the token, not in this machine's list of authorities: `checkAuthority` looks.
-    const socket = connect({ host, port, rejectUnauthorized: false, timeout: REQUEST_MS }, () => {
-      socket.off("error", fail);
-      resolve(socket);
-    });
-    const fail = (error: unknown): void => {
-      socket.destroy();
-      const cause = dialFault(error, address);
-      reject(new Refusal(500, `rpc error: code = Unavailable desc = connection error: desc = "transport: Error while dialing ${cause}"`));
-    };
-    socket.once("error", fail);
-    socket.once("timeout", () => fail(Object.assign(new Error("timeout"), { code: "ETIMEDOUT" })));
-  });
+  try {
+    const tcp = await connectTo(host, port, { timeoutMs: REQUEST_MS });
+    // The join token names the CA to trust, so `checkAuthority` verifies the peer instead.
+    const socket = connect({ socket: tcp, rejectUnauthorized: false });
+    socket.setTimeout(REQUEST_MS, () => socket.destroy(Object.assign(new Error("timeout"), { code: "ETIMEDOUT" })));
+    await once(socket, "secureConnect");
+    return socket;
+  } catch (error) {
+    const cause = dialFault(error, address);
+    throw new Refusal(500, `rpc error: code = Unavailable desc = connection error: desc = "transport: Error while dialing ${cause}"`);
+  }
 }
 
 /** The other end has proved that it has the key of its own certificate; that one must be signed by the authority of the token. */

@@ -1,5 +1,5 @@
 import { KvorumError } from "../base/errors.ts";
-import { codeOf, DialFault, dialFault, tlsFault } from "../platform/dial/index.ts";
+import { codeOf, DialFault, dialFault, rootOf, tlsFault } from "../platform/dial/index.ts";
 import type { Endpoint } from "./address.ts";
 
 /** The agent answered, but not with what was asked for. The text is that of Consul's client. */
@@ -21,6 +21,11 @@ export class TransportError extends KvorumError {
   constructor(message: string, options: { readonly cause: unknown }) {
     super("unavailable", message, options);
   }
+}
+
+/** Reports whether a request failed because no process listens at the agent's address. */
+export function isConnectionRefused(error: unknown): boolean {
+  return error instanceof TransportError && codeOf(rootOf(error)) === "ECONNREFUSED";
 }
 
 /** Puts a system error as Consul's client does, so that scripts that look for `connection refused` find it. */

@@ -2,7 +2,7 @@ export { type Endpoint, parseEndpoint } from "./address.ts";
 export { type BlockingRead, readBlocking } from "./blocking.ts";
 export { type Answer, type CallOptions, Client, type ClientOptions, missingPermission, type Query, statusError, type TlsClientOptions } from "./client.ts";
 export { clientOptionsOf, type Environment, type TlsFiles, tlsFilesOf, variable } from "./environment.ts";
-export { StatusError, TransportError } from "./errors.ts";
+export { isConnectionRefused, StatusError, TransportError } from "./errors.ts";
 export { type Indexed, KvClient, type KvPair, type KvReadOptions, kvPairOf, kvPath } from "./kv.ts";
 export { type Holder, LockFault } from "./lock/holder.ts";
 export { KeptSession } from "./lock/kept-session.ts";

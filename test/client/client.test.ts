@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, describe, it } from "node:test";
+import { isConnectionRefused } from "../../src/client/errors.ts";
 import { Client, clientOptionsOf, KvClient, kvPath, parseEndpoint } from "../../src/client/index.ts";
 
 describe("parseEndpoint", () => {
@@ -117,6 +118,7 @@ describe("Client", () => {
   it("tells that nobody is there, by TCP and on a socket", async () => {
     using client = new Client({ address: "127.0.0.1:1" });
     await assert.rejects(client.call("PUT", "/x"), { message: 'Put "http://127.0.0.1:1/x": dial tcp 127.0.0.1:1: connect: connection refused' });
+    await assert.rejects(client.call("PUT", "/x"), isConnectionRefused);
     using unix = new Client({ address: "unix:///nosuch.sock" });
     await assert.rejects(unix.call("GET", "/x"), { message: /dial unix \/nosuch\.sock: connect: no such file or directory$/ });
   });

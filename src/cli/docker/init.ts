@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { TransportError } from "../../client/index.ts";
+import { isConnectionRefused } from "../../client/index.ts";
 import type { DockerCall, DockerCommand } from "./command.ts";
 import { EngineApi, HTTP_ROOT, isRejection } from "./engine-api.ts";
 import { textIn } from "./json.ts";
@@ -76,7 +76,7 @@ async function isRunning({ api }: DockerCall): Promise<boolean> {
     await api.client.call("GET", "/v1/status/leader");
     return true;
   } catch (error) {
-    if (error instanceof TransportError && error.message.includes("connection refused")) return false;
+    if (isConnectionRefused(error)) return false;
     throw error;
   }
 }

@@ -1,7 +1,7 @@
 import { formatDuration } from "../../base/duration.ts";
 import { BadRequestError } from "../../base/errors.ts";
 import type { JsonObject } from "../../base/json.ts";
-import { pause, TransportError } from "../../client/index.ts";
+import { isConnectionRefused, pause, TransportError } from "../../client/index.ts";
 import type { Flags } from "../flags.ts";
 import { readStdinText, secretOf } from "../input.ts";
 import type { DockerCall, DockerCommand } from "./command.ts";
@@ -291,7 +291,7 @@ export async function moved(
   try {
     await api.ask("POST", path, question);
   } catch (error) {
-    if (!(error instanceof TransportError) || error.message.includes("connection refused")) throw error;
+    if (!(error instanceof TransportError) || isConnectionRefused(error)) throw error;
     await waitForMembership(later, path);
     if (path === "/swarm/init")
       terminal.error("Warning: the agent closed the connection before it confirmed the request. The swarm exists, but check its settings with `kvorum info`.");

@@ -1,3 +1,4 @@
+import { formatGoTypeError } from "../base/go-type-error.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../base/json.ts";
 import { Refusal } from "./refusal.ts";
 
@@ -33,12 +34,7 @@ export class Body {
   #of<T extends JsonValue>(name: string, type: string, is: (value: JsonValue) => value is T): T | undefined {
     const value = this.#members.get(name.toLowerCase());
     if (value === undefined || value === null) return undefined;
-    if (!is(value)) throw new Refusal(400, `json: cannot unmarshal ${kindOf(value)} into Go struct field .${name} of type ${type}`);
+    if (!is(value)) throw new Refusal(400, formatGoTypeError(value, { type, struct: "", path: name }));
     return value;
   }
-}
-
-function kindOf(value: JsonValue): string {
-  if (Array.isArray(value)) return "array";
-  return typeof value === "boolean" ? "bool" : typeof value === "bigint" ? "number" : typeof value;
 }

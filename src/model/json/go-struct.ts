@@ -1,5 +1,6 @@
 import { DurationError, formatDuration, parseDuration } from "../../base/duration.ts";
 import { goQuote } from "../../base/go-quote.ts";
+import { formatGoTypeError } from "../../base/go-type-error.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../base/json.ts";
 
 /** JSON of the wrong shape. The message is that of Go's encoding/json, which Consul passes on to its clients. */
@@ -244,16 +245,8 @@ export function durationText(value: bigint): string {
 
 /** The error for a value of another type. */
 export function mismatch(value: JsonValue, place: Place, goType: string): JsonDecodeError {
-  const into = place.path === "" ? "Go value" : `Go struct field ${place.struct}.${place.path}`;
-  return new JsonDecodeError(`json: cannot unmarshal ${kindOf(value, goType)} into ${into} of type ${goType}`);
-}
-
-function kindOf(value: JsonValue, goType: string): string {
-  if (isJsonArray(value)) return "array";
-  if (typeof value === "string") return "string";
-  if (typeof value === "boolean") return "bool";
-  if (typeof value === "number" || typeof value === "bigint") return goType === "int" || goType === "uint64" ? `number ${value}` : "number";
-  return "object";
+  const showsNumber = goType === "int" || goType === "uint64";
+  return new JsonDecodeError(formatGoTypeError(value, { ...place, type: goType, showsNumber }));
 }
 
 /** Go's `interface {}`: every number is a float64. */

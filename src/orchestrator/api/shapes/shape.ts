@@ -1,4 +1,5 @@
 import { base64Fault } from "../../../base/base64-fault.ts";
+import { formatGoTypeError } from "../../../base/go-type-error.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
 import { badRequest } from "../fault.ts";
 
@@ -107,8 +108,8 @@ export function whole(range: keyof typeof RANGES, type: string = range): Shape<n
     zero: 0,
     read(value, place) {
       if (typeof value !== "number" && typeof value !== "bigint") throw mismatch(value, type, place);
-      if (typeof value === "number" && !Number.isInteger(value)) throw mismatch(value, type, place, ` ${value}`);
-      if (value < least || value > most) throw mismatch(value, type, place, ` ${value}`);
+      if (typeof value === "number" && !Number.isInteger(value)) throw mismatch(value, type, place, { showsNumber: true });
+      if (value < least || value > most) throw mismatch(value, type, place, { showsNumber: true });
       return Number(value);
     },
   };
@@ -171,8 +172,6 @@ function isZero(value: unknown): boolean {
   return value === 0 || value === "" || value === false || value === undefined;
 }
 
-function mismatch(value: Exclude<JsonValue, null>, type: string, place: Place, literal = ""): Error {
-  const kind = Array.isArray(value) ? "array" : typeof value === "boolean" ? "bool" : typeof value === "bigint" ? "number" : typeof value;
-  const target = place.path.length === 0 ? `Go value of type ${type}` : `Go struct field ${place.struct}.${place.path.join(".")} of type ${type}`;
-  return badRequest(`json: cannot unmarshal ${kind}${literal} into ${target}`);
+function mismatch(value: Exclude<JsonValue, null>, type: string, place: Place, { showsNumber = false } = {}): Error {
+  return badRequest(formatGoTypeError(value, { type, struct: place.struct, path: place.path.join("."), showsNumber }));
 }

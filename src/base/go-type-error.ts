@@ -1,0 +1,25 @@
+import { isJsonArray, type JsonValue } from "./json.ts";
+
+export interface GoTarget {
+  readonly type: string;
+  /** The innermost struct that contains the value. */
+  readonly struct: string;
+  /** Dotted path from the root, or empty for the root itself. */
+  readonly path: string;
+  /** Whether the message includes a number's value, as Go does for one that does not fit. */
+  readonly showsNumber?: boolean;
+}
+
+/** Returns the message of Go's `json.UnmarshalTypeError` for a value of the wrong type. */
+export function formatGoTypeError(value: JsonValue, { type, struct, path, showsNumber = false }: GoTarget): string {
+  const kind = jsonKindOf(value);
+  const found = kind === "number" && showsNumber ? `number ${value}` : kind;
+  const target = path === "" ? "Go value" : `Go struct field ${struct}.${path}`;
+  return `json: cannot unmarshal ${found} into ${target} of type ${type}`;
+}
+
+function jsonKindOf(value: JsonValue): string {
+  if (isJsonArray(value)) return "array";
+  if (typeof value === "boolean") return "bool";
+  return typeof value === "bigint" ? "number" : typeof value;
+}

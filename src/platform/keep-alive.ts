@@ -24,11 +24,6 @@ export function keepAlive(socket: Socket): void {
     socket.setKeepAlive(true, KEEPALIVE_ALONE_MS);
     return;
   }
-  keepSocketAlive(calls, fd);
-}
-
-/** The same for a socket that is none of Node's. Connections that a listening one accepts have it from there. */
-export function keepSocketAlive(calls: SystemCalls, fd: number): void {
   const seconds = KEEPALIVE_AFTER_MS / 1000;
   set(calls, fd, SOL_SOCKET, SO_KEEPALIVE, 1);
   set(calls, fd, IPPROTO_TCP, TCP_KEEPIDLE, seconds);

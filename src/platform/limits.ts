@@ -7,8 +7,6 @@ export const KEEPALIVE_AFTER_MS = 15_000;
 export const KEEPALIVE_PROBES = 20;
 /** The same time before the first question where Node's own setting is all there is: the others follow a second apart, and the tenth is the last. */
 export const KEEPALIVE_ALONE_MS = 290_000;
-/** Before a relayed connection is set to ask at all: it takes four system calls, and most connections are shorter. */
-export const KEEPALIVE_WAIT_MS = 1_000;
 
 /** Connections waiting for `accept`. Ten thousand clients may come back at once after a restart; the kernel caps it at its own limit. */
 export const LISTEN_BACKLOG = 4096;

@@ -61,7 +61,9 @@ export class Controllers {
     const slices = new Slices(clock);
     while (!signal.aborted) {
       const view = this.#context.view();
-      await slices.through(planner.absorb(view));
+      // A new leader reads every task here, which takes seconds in a large cluster.
+      await slices.through(untilAborted(planner.absorb(view), signal));
+      if (signal.aborted) return;
       this.#planner = planner;
       const findAgent = (id: string): AgentView | undefined => agentOf(nodes.members.get(id));
       const changes: SwarmChange[] = [...nodePlanner.plan(nodes.look(view), { view, now: clock.now(), findAgent }), ...planner.networks()];
@@ -75,7 +77,8 @@ export class Controllers {
         changes.push(...planned);
         await slices.next();
       }
-      if (changes.length === 0) return;
+      // If this server was elected again meanwhile, Raft would accept the outdated plan.
+      if (changes.length === 0 || signal.aborted) return;
       try {
         const { conflicts } = await this.#context.write(changes, { whole: false });
         planner.again(conflicts.flatMap(({ at }) => changes[at] ?? []));
@@ -86,6 +89,10 @@ export class Controllers {
       }
     }
   }
+}
+
+function* untilAborted(work: Generator<void, void>, signal: AbortSignal): Generator<void, void> {
+  while (!signal.aborted && work.next().done !== true) yield;
 }
 
 function agentOf(member: Member | undefined): AgentView | undefined {

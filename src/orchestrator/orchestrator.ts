@@ -24,13 +24,13 @@ export function createOrchestrator(context: OrchestratorContext, options: Cluste
   const reports = new Reports(context);
   const logs = new LogExchange(context.platform.clock);
   const traffic = new TrafficDirectory(context);
-  /** Whether this server leads, has applied all that was written before, and the cluster has what it begins with. */
-  let ready = false;
+  /** The latest term in which this server has applied all earlier writes and the swarm exists. */
+  let readyTerm: Scope | undefined;
   /** Before that it would refuse what is right, or answer from the past. Whoever asks a server that does not lead yet is held, and asks again. */
   const onceReady =
     <Args extends unknown[], Answer>(take: (...args: Args) => Promise<Answer>) =>
     async (...args: Args): Promise<Answer> => {
-      if (!ready) throw new KvorumError("not-leader", "The new leader is not ready yet");
+      if (readyTerm === undefined || readyTerm.closed) throw new KvorumError("not-leader", "The new leader is not ready yet");
       return take(...args);
     };
   const handle = requestHandler(context, traffic);
@@ -48,10 +48,7 @@ export function createOrchestrator(context: OrchestratorContext, options: Cluste
       term.defer(() => logs.close());
       await foundCluster(context, options);
       if (term.closed) return;
-      ready = true;
-      term.defer(() => {
-        ready = false;
-      });
+      readyTerm = term;
       followRoles(context, term);
       endRotations(context, term);
       controllers.start(term);

@@ -1,10 +1,9 @@
 import { passBugs } from "../../base/assert.ts";
-import { inBackground } from "../../base/background.ts";
 import { messageOf } from "../../base/errors.ts";
 import { Scope } from "../../base/scope.ts";
 import { pause } from "../../platform/index.ts";
 import type { ServerContext } from "../context.ts";
-import { dutiesRetryMs } from "../limits.ts";
+import { dutiesRetryMs, VERSION_NEGOTIATION_MS } from "../limits.ts";
 
 /** Something that the leader does besides answering; what it starts ends with the scope of its term. */
 export interface Duty {
@@ -12,7 +11,13 @@ export interface Duty {
   readonly start: (term: Scope) => void | Promise<void>;
 }
 
-/** Starts the leader's duties when this server becomes leader, after its first entry has been applied, and ends them with the leadership. */
+/**
+ * Starts the leader's duties when this server becomes leader, after its first entry has been
+ * applied, and ends them with the leadership.
+ *
+ * Terms never overlap. Duties keep their state in objects that outlive a term, so the late cleanup
+ * of one term would otherwise disable the duties of the next.
+ */
 export class Duties implements AsyncDisposable {
   readonly #context: ServerContext;
   readonly #duties: readonly Duty[];
@@ -21,7 +26,7 @@ export class Duties implements AsyncDisposable {
   #raftTerm = -1;
   #closed = false;
   #started: Promise<void> = Promise.resolve();
-  /** Settles when the duties that a restart ended have released their resources. */
+  /** Settles when the duties of all earlier terms have released their resources. */
   #ended: Promise<void> = Promise.resolve();
 
   constructor(context: ServerContext, duties: readonly Duty[]) {
@@ -46,19 +51,16 @@ export class Duties implements AsyncDisposable {
    * they derived from the previous state. Does nothing on a follower.
    */
   restart(): void {
-    const previous = this.#term;
-    if (previous === undefined) return;
-    this.#ended = previous[Symbol.asyncDispose]().catch((error: unknown) => {
-      passBugs(error);
-      this.#context.logger.error("Leader duties did not end cleanly", { error: messageOf(error) });
-    });
+    if (this.#term === undefined) return;
+    this.#end();
     this.#begin();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closed = true;
     this.#subscription[Symbol.dispose]();
-    await this.#end();
+    this.#resign();
+    await this.#ended;
   }
 
   #changed(): void {
@@ -66,7 +68,7 @@ export class Duties implements AsyncDisposable {
     const leads = role === "leader" && !this.#closed;
     this.#context.meters.isLeader.set(leads ? 1 : 0);
     if (leads && this.#term !== undefined && this.#raftTerm === term) return;
-    inBackground(this.#end(), (error) => this.#context.logger.error("Leader duties did not end cleanly", { error: messageOf(error) }));
+    this.#resign();
     if (!leads) return;
     this.#raftTerm = term;
     this.#context.logger.info("Cluster leadership acquired");
@@ -82,7 +84,7 @@ export class Duties implements AsyncDisposable {
 
   async #start(scope: Scope): Promise<void> {
     const { clock } = this.#context.platform;
-    await this.#ended;
+    await this.#waitForEarlierTerms();
     while (!scope.closed) {
       try {
         const began = clock.now();
@@ -99,11 +101,26 @@ export class Duties implements AsyncDisposable {
     }
   }
 
-  async #end(): Promise<void> {
+  async #waitForEarlierTerms(): Promise<void> {
+    const { platform, logVersions } = this.#context;
+    // A write of an earlier term can be waiting for the negotiation, which a duty of this term ends.
+    using _deadline = platform.clock.after(VERSION_NEGOTIATION_MS, () => logVersions.endNegotiation());
+    await this.#ended;
+  }
+
+  #resign(): void {
+    if (this.#term !== undefined) this.#context.logger.info("Cluster leadership lost");
+    this.#end();
+  }
+
+  /** Closes the current term. Closing includes its start, which waits for the term before it. */
+  #end(): void {
     const scope = this.#term;
-    this.#term = undefined;
     if (scope === undefined) return;
-    this.#context.logger.info("Cluster leadership lost");
-    await scope[Symbol.asyncDispose]();
+    this.#term = undefined;
+    this.#ended = scope[Symbol.asyncDispose]().catch((error: unknown) => {
+      passBugs(error);
+      this.#context.logger.error("Leader duties did not end cleanly", { error: messageOf(error) });
+    });
   }
 }

@@ -191,6 +191,14 @@ export class ServerWorld {
   async #swarmSettled(): Promise<void> {
     const swarm = this.#swarm;
     if (swarm === undefined) return;
+    let isServing = false;
+    const probe = async (): Promise<void> => {
+      while (!(await swarm.isServing())) await this.scheduler.sleep(500);
+      isServing = true;
+    };
+    void probe();
+    await this.scheduler.run(SWARM_SETTLES_MS, () => isServing);
+    if (!isServing) this.scheduler.fail("services", `the leader still rejects requests after ${SWARM_SETTLES_MS} ms without faults`);
     await this.scheduler.run(SWARM_SETTLES_MS, () => swarm.fault() === undefined);
     const fault = swarm.fault();
     if (fault !== undefined) this.scheduler.fail("services", `${fault}, ${SWARM_SETTLES_MS} ms of calm later`);

@@ -14,6 +14,8 @@ import type { ServerPlace } from "./server-place.ts";
 const USERS_EVERY_MS = 250;
 const AGENT_EVERY_MS = 100;
 const CALL_TIMEOUT_MS = 5_000;
+/** Longer than an election, so that a server can lead again before its last term has ended. */
+const MAX_CLEANUP_MS = 3_000;
 const SERVICES = 4;
 /** The service whose replicas have local volumes. */
 const STATEFUL = "svc0";
@@ -35,6 +37,9 @@ export const simOrchestrator: OrchestratorFactory = (context) => {
     start: async (term) => {
       if (context.view().cluster === undefined) await context.write([founding()], { whole: true });
       await port.start(term);
+      // Virtual time stands still while code runs, but a busy leader needs time to end its term.
+      const { clock, random } = context.platform;
+      term.defer(() => new Promise((resolve) => clock.after(random.int(MAX_CLEANUP_MS), resolve)));
     },
   };
 };
@@ -100,6 +105,12 @@ export class Swarm {
       if (fault !== undefined) return fault;
     }
     return strayFault(view, containers);
+  }
+
+  /** Resolves with whether the leader serves the Engine API. */
+  async isServing(): Promise<boolean> {
+    const leader = this.#leader();
+    return leader !== undefined && (await this.#request(leader, "GET /services")).output?.status === 200;
   }
 
   /** Creates, scales or removes a service at any server. One at a time for each service, so that the last answer tells what holds. */

@@ -12,6 +12,9 @@ const asFailed = perObject((member: Member): Member => ({ ...member, status: "fa
 export class PresumedLost {
   readonly #pool: MemberSource | undefined;
   readonly #clock: Pick<Clock, "after">;
+  #lastNames = "";
+  /** Counts changes of the lost members, including those that only `judge` saw between two polls. */
+  #version = 0;
 
   constructor(pool: MemberSource | undefined, clock: Pick<Clock, "after">) {
     this.#pool = pool;
@@ -27,14 +30,15 @@ export class PresumedLost {
   /** Called when others are lost than before, and when the members themselves change. */
   onChange(listener: () => void): Disposable {
     let timer: Disposable | undefined;
-    let before = "";
+    let notified = this.#version;
     const look = (): void => {
       timer = undefined;
-      const lost = this.#names().join();
-      if (lost !== before) listener();
-      before = lost;
+      const lost = this.#names();
+      const hasChanged = this.#version !== notified;
+      notified = this.#version;
+      if (hasChanged) listener();
       // A suspicion ends without a word.
-      if ((this.#pool?.suspicions?.().length ?? 0) > 0 || lost !== "") later();
+      if ((this.#pool?.suspicions?.().length ?? 0) > 0 || lost.length > 0) later();
     };
     const later = (): void => {
       timer ??= this.#clock.after(suspicionLookMs, look);
@@ -51,6 +55,10 @@ export class PresumedLost {
 
   #names(): readonly string[] {
     const suspicions = this.#pool?.suspicions?.() ?? [];
-    return suspicions.flatMap(({ name, forMs, accusers }) => (forMs >= presumedLostMs && accusers >= presumedLostAccusers ? [name] : []));
+    const names = suspicions.flatMap(({ name, forMs, accusers }) => (forMs >= presumedLostMs && accusers >= presumedLostAccusers ? [name] : []));
+    const joined = names.join();
+    if (joined !== this.#lastNames) this.#version += 1;
+    this.#lastNames = joined;
+    return names;
   }
 }

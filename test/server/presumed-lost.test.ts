@@ -57,4 +57,18 @@ describe("A member that does not answer", () => {
     clock.turn(62_000 + presumedLostMs);
     assert.deepEqual([statuses(), changes], [["alive", "alive", "left"], 2]);
   });
+
+  it("is reported as back when it was lost only between two polls", () => {
+    const { clock, accuse, refute, lost } = world();
+    let changes = 0;
+    using _listening = lost.onChange(() => changes++);
+    clock.turn(1);
+    accuse("a", presumedLostAccusers);
+    clock.turn(1 + presumedLostMs);
+    assert.deepEqual([lost.judge(members)[0]?.status, changes], ["failed", 0]);
+
+    refute("a");
+    clock.turn(1_001 + presumedLostMs);
+    assert.equal(changes, 1);
+  });
 });

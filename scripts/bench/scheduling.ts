@@ -22,7 +22,9 @@ export async function benchScheduling({ figures, nodes }: Bench): Promise<void> 
   await using run = await SwarmRun.start();
   const tasks = Math.round(nodes * TASKS_PER_NODE);
   const note = (name: string, unit: string, value: number): void => {
-    console.error(`${name}, ${unit}: ${value.toFixed(2)}`);
+    const line = `${name}, ${unit}: ${value.toFixed(2)}`;
+    console.error(line);
+    run.log(line);
     figures.add(0, name, unit, unit === "a second" ? "more" : "less", value);
   };
   const noteStep = (name: string, { seconds, processorMs }: Spent, each: number): void => {

@@ -38,7 +38,7 @@ const HOSTS = 200;
 const FIRST_PORT = 8_301;
 const ZONES = ["a", "b", "c"] as const;
 
-const platform = realPlatform(new Scope(() => undefined), { log: { level: "error", write: (text) => void process.stderr.write(text) } });
+const platform = realPlatform(new Scope(() => undefined), { log: { level: "warn", write: (text) => void process.stderr.write(text) } });
 const agents = new Map<string, CrowdAgent>();
 let pool: CrowdPool | undefined;
 

@@ -35,6 +35,8 @@ interface PoolServer {
   readonly address: Address;
   /** What it has not been told often enough yet. */
   readonly news: BroadcastQueue;
+  /** Rises when the server refutes a suspicion. Servers ignore suspicions of an older incarnation. */
+  incarnation: number;
 }
 
 /**
@@ -58,7 +60,12 @@ export class CrowdPool {
 
   constructor(parts: TransportParts, servers: readonly { readonly name: string; readonly host: string }[]) {
     this.#parts = parts;
-    this.#servers = servers.map(({ name, host }) => ({ name, address: addressOf(host, SERVER_PORT), news: new BroadcastQueue(TELLINGS, () => 1) }));
+    this.#servers = servers.map(({ name, host }) => ({
+      name,
+      address: addressOf(host, SERVER_PORT),
+      news: new BroadcastQueue(TELLINGS, () => 1),
+      incarnation: 1,
+    }));
     this.#every(LAN.gossipIntervalMs, () => this.#gossip());
     this.#every(LAN.probeIntervalMs / PROBE_TURNS, () => this.#probe());
   }
@@ -119,10 +126,16 @@ export class CrowdPool {
       case "dead": {
         const accused = this.#byName.get(message.node);
         if (accused?.alive !== true) return this.#passOn(message, from);
-        accused.incarnation = Math.max(accused.incarnation, message.incarnation) + 1;
+        // A server gossips one suspicion to many members, and it is refuted only once.
+        if (message.incarnation < accused.incarnation) return;
+        accused.incarnation = message.incarnation + 1;
         return this.#passOn({ kind: "alive", ...nodeOf(accused), node: accused.name });
       }
-      case "alive":
+      case "alive": {
+        const server = this.#servers.find(({ name }) => name === message.node);
+        if (server !== undefined) server.incarnation = Math.max(server.incarnation, message.incarnation);
+        return this.#passOn(message, from);
+      }
       case "user":
         return this.#passOn(message, from);
     }
@@ -193,7 +206,7 @@ export class CrowdPool {
         this.#ping(member, server, () => {
           answered = true;
         });
-      const { name: node = "", incarnation = 1 } = this.#members[chosen] ?? { name: server?.name };
+      const { name: node = "", incarnation = 1 } = this.#members[chosen] ?? server ?? {};
       setTimeout(() => {
         if (!answered) this.#passOn({ kind: "suspect", incarnation, node, from: member.name });
       }, LAN.probeIntervalMs);

@@ -1,6 +1,11 @@
 import { type ChildProcess, fork } from "node:child_process";
+import { appendFileSync, closeSync, mkdtempSync, openSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { messageOf } from "../../../src/base/errors.ts";
 import { Cluster } from "../../../test/support/cluster.ts";
+import { removeFolder } from "../../../test/support/processes.ts";
 import type { ServerProcess } from "../../../test/support/server-process.ts";
 import { until } from "../../../test/support/until.ts";
 import type { CrowdAnswer, CrowdCommand } from "./main.ts";
@@ -10,6 +15,8 @@ const PATIENCE_MS = 1_800_000;
 const LOOK_MS = 1_000;
 const COUNT_MS = 200;
 const SERVERS = 3;
+/** Interval at which a wait logs its progress. */
+const PROGRESS_MS = 10_000;
 
 export interface ServiceJson {
   readonly ID: string;
@@ -31,23 +38,35 @@ export interface Spent {
   readonly processorMs: number;
 }
 
-/** Three servers and a process full of agents, by way of the Engine API. */
+/**
+ * Three servers and a process full of agents, by way of the Engine API. The logs stay in a temporary
+ * directory however the run ends: `bench.log`, `agents.log`, and `log` in each server's directory.
+ */
 export class SwarmRun implements AsyncDisposable {
   readonly #cluster: Cluster;
   readonly #crowd: ChildProcess;
+  readonly #directory: string;
   #leader: ServerProcess | undefined;
 
-  private constructor(cluster: Cluster) {
+  private constructor(cluster: Cluster, directory: string) {
     this.#cluster = cluster;
+    this.#directory = directory;
+    process.once("exit", () => {
+      for (const { dataFolder } of cluster.servers) removeFolder(dataFolder);
+    });
+    const output = openSync(join(directory, "agents.log"), "a");
     const execArgv = ["--max-old-space-size=8192", "--min-semi-space-size=128", "--max-semi-space-size=128"];
-    this.#crowd = fork(fileURLToPath(new URL("./start.mjs", import.meta.url)), [], { execArgv });
+    this.#crowd = fork(fileURLToPath(new URL("./start.mjs", import.meta.url)), [], { execArgv, stdio: ["ignore", output, output, "ipc"] });
+    closeSync(output);
   }
 
   static async start(): Promise<SwarmRun> {
     const limits = { rpc_max_conns_per_client: 10_000, http_max_conns_per_client: 1_000 };
-    const run = new SwarmRun(
-      await Cluster.form({ servers: SERVERS, config: { performance: { raft_multiplier: 5 }, log_level: "err", enable_debug: true, limits } }),
-    );
+    const directory = mkdtempSync(join(tmpdir(), "kvorum-bench-scheduling-"));
+    console.error(`logs: ${directory}`);
+    // Elections and membership changes are logged at level info.
+    const config = { performance: { raft_multiplier: 5 }, log_level: "info", enable_debug: true, limits };
+    const run = new SwarmRun(await Cluster.form({ servers: SERVERS, folder: directory, config }), directory);
     await until("the swarm has begun", () => run.get("swarm"));
     // The servers are nodes too, and run no containers.
     await until("no server takes tasks", async () => {
@@ -57,6 +76,11 @@ export class SwarmRun implements AsyncDisposable {
       return nodes.length === SERVERS && nodes.every(({ Spec }) => Spec.Availability === "drain");
     });
     return run;
+  }
+
+  /** Appends a line to `bench.log`, with the time that relates it to the other logs. */
+  log(line: string): void {
+    appendFileSync(join(this.#directory, "bench.log"), `${new Date().toISOString()} ${line}\n`);
   }
 
   async measure(work: () => Promise<unknown>): Promise<Spent> {
@@ -95,7 +119,12 @@ export class SwarmRun implements AsyncDisposable {
 
   /** Until the number of tasks that run on the agents is as wanted. Asking them costs the servers nothing. */
   async agentsRun(isWanted: (tasks: number) => boolean): Promise<void> {
-    await until("the agents run their tasks", async () => isWanted((await this.command({ kind: "count" })).running), PATIENCE_MS, COUNT_MS);
+    let running = 0;
+    const check = async (): Promise<boolean> => {
+      ({ running } = await this.command({ kind: "count" }));
+      return isWanted(running);
+    };
+    await this.#waitFor("the agents run their tasks", check, { intervalMs: COUNT_MS, describe: () => `${running} are running` });
   }
 
   async scale(service: ServiceJson, replicas: number): Promise<void> {
@@ -111,6 +140,7 @@ export class SwarmRun implements AsyncDisposable {
   /** `kill -9` of the leader. Gives what starts it again. */
   async killLeader(): Promise<() => void> {
     const leader = await this.#cluster.leader();
+    this.log(`killing the leader, ${leader.name}`);
     await leader.kill();
     this.#leader = undefined;
     return () => leader.start();
@@ -132,7 +162,21 @@ export class SwarmRun implements AsyncDisposable {
   }
 
   async eventually(what: string, condition: () => Promise<boolean>): Promise<void> {
-    await until(what, condition, PATIENCE_MS, LOOK_MS);
+    await this.#waitFor(what, condition, { intervalMs: LOOK_MS, describe: () => "not yet" });
+  }
+
+  /** Polls the condition, and logs its errors and the progress of a long wait. */
+  async #waitFor(what: string, condition: () => Promise<boolean>, options: { readonly intervalMs: number; describe(): string }): Promise<void> {
+    const progress = setInterval(() => {
+      const servers = this.#cluster.running.map(({ name }) => name).join(", ");
+      this.log(`waiting until ${what}: ${options.describe()}; running servers: ${servers}`);
+    }, PROGRESS_MS);
+    const check = (): Promise<boolean> =>
+      condition().catch((error: unknown) => {
+        this.log(`waiting until ${what}: ${messageOf(error)}`);
+        throw error;
+      });
+    await until(what, check, PATIENCE_MS, options.intervalMs).finally(() => clearInterval(progress));
   }
 
   get(path: string): Promise<unknown> {

@@ -1,5 +1,5 @@
 import { METHODS } from "node:http";
-import Router from "@koa/router";
+import Router, { type RouterMiddleware } from "@koa/router";
 import type { Middleware } from "koa";
 import { assert } from "../base/assert.ts";
 import { Call, NodeSource } from "./call.ts";
@@ -19,12 +19,34 @@ export interface RequestState {
   call: Call;
 }
 
-/** Creates a router with one route for each endpoint of the API. */
-export function createApiRouter(context: HttpContext): Router<RequestState> {
+/**
+ * Creates the middleware that routes API requests. A router tests each of its routes against every
+ * request, so each section of the API, such as `/v1/kv`, has a router of its own.
+ */
+export function routeApi(context: HttpContext): RouterMiddleware<RequestState> {
+  const { endpoints } = context.table;
+  const routers = new Map<string, RouterMiddleware<RequestState>>();
+  for (const section of new Set(endpoints.map(({ pattern }) => getSection(pattern)))) {
+    const members = endpoints.filter(({ pattern }) => getSection(pattern) === section);
+    routers.set(section, createRouter(members, context).routes());
+  }
+  return (ctx, next) => {
+    const route = routers.get(getSection(ctx.state.target.path));
+    return route === undefined ? next() : route(ctx, next);
+  };
+}
+
+/** Returns the first two segments of a path. */
+function getSection(path: string): string {
+  const end = path.indexOf("/", path.indexOf("/", 1) + 1);
+  return end <= 0 ? path : path.slice(0, end);
+}
+
+function createRouter(endpoints: readonly Endpoint[], context: HttpContext): Router<RequestState> {
   const router = new Router<RequestState>({ sensitive: true, strict: true });
   const parse = parseCall(context);
   // The first matching route handles the request, so the most specific ones come first.
-  for (const endpoint of context.table.endpoints.toSorted((a, b) => b.pattern.length - a.pattern.length)) {
+  for (const endpoint of endpoints.toSorted((a, b) => b.pattern.length - a.pattern.length)) {
     const path = endpoint.subtree ? `${endpoint.pattern}{*rest}` : endpoint.pattern;
     // Every method is routed, because `runCall` applies the access rules before it responds with 405.
     router.register(path, METHODS, [parse, observeCall(endpoint, context), handleCall(endpoint, context)]);

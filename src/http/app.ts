@@ -1,6 +1,6 @@
 import Koa, { type Middleware } from "koa";
 import { passBugs } from "../base/assert.ts";
-import { createApiRouter, type RequestState } from "./api-router.ts";
+import { type RequestState, routeApi } from "./api-router.ts";
 import type { HttpContext } from "./context.ts";
 import { headFault } from "./head.ts";
 import { resolve } from "./resolve.ts";
@@ -21,7 +21,7 @@ export function createApp(context: HttpContext): Koa<RequestState> {
   });
   app.use(validateRequest);
   app.use(resolveTarget(context.table));
-  app.use(createApiRouter(context).routes());
+  app.use(routeApi(context));
   app.use(createUiRouter(config).routes());
   app.use((ctx) => setResponse(ctx, 404));
   app.on("error", (error: Error & { readonly headerSent?: boolean }) => {

@@ -48,9 +48,11 @@ describe("the package, installed in an empty folder", () => {
     it(name, async (t: TestContext) => (hasNpm ? tell() : cannotRun(t, "npm (installing the package)")));
   };
 
-  story("brings the program, its licences and few other packages", async () => {
+  story("installs the program, its licences and its dependencies, but no development tools", async () => {
     const { packages } = JSON.parse(readFileSync(join(folder, "node_modules", ".package-lock.json"), "utf8")) as { readonly packages: object };
-    assert(Object.keys(packages).length <= 20, Object.keys(packages).join(" "));
+    const { dependencies, devDependencies } = JSON.parse(textOf("package.json")) as Record<"dependencies" | "devDependencies", object>;
+    for (const name of Object.keys(dependencies)) assert(`node_modules/${name}` in packages, `${name} is missing`);
+    for (const name of Object.keys(devDependencies)) assert(!(`node_modules/${name}` in packages), `${name} is installed`);
     assert.match(readFileSync(join(folder, "node_modules/kvorum/dist/licenses.txt"), "utf8"), /^koa [\d.]+ \(MIT\)$/m);
   });
 

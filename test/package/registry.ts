@@ -6,6 +6,8 @@ import { join } from "node:path";
 import { ROOT, textOf } from "../house/files.ts";
 
 interface Locked {
+  /** Relative to the checkout. A package with several versions has one directory for each. */
+  readonly path: string;
   readonly version: string;
   readonly os?: readonly string[];
   readonly cpu?: readonly string[];
@@ -17,17 +19,23 @@ interface Locked {
  */
 export class LocalRegistry implements AsyncDisposable {
   readonly #server = createServer((request, response) => {
-    const [, name = "", tarball] = /^\/(.+?)(\/-\/package\.tgz)?$/.exec(decodeURIComponent(request.url ?? "")) ?? [];
-    const locked = this.#packages.get(name);
-    if (locked === undefined) response.writeHead(404).end();
-    else if (tarball === undefined) response.setHeader("content-type", "application/json").end(JSON.stringify(this.#describe(name, locked)));
-    else response.end(execFileSync("tar", ["-C", join(ROOT, "node_modules", name), "-czf", "-", "."], { maxBuffer: 1 << 28 }));
+    const [, name = "", version] = /^\/(.+?)(?:\/-\/(.+)\.tgz)?$/.exec(decodeURIComponent(request.url ?? "")) ?? [];
+    const matches = this.#packages.filter((locked) => locked.path.split("node_modules/").at(-1) === name && (version ?? locked.version) === locked.version);
+    const [first] = matches;
+    if (first === undefined) {
+      response.writeHead(404).end();
+    } else if (version === undefined) {
+      const versions = Object.fromEntries(matches.map((locked) => [locked.version, this.#describe(name, locked)]));
+      response.setHeader("content-type", "application/json").end(JSON.stringify({ name, "dist-tags": { latest: first.version }, versions }));
+    } else {
+      response.end(execFileSync("tar", ["-C", join(ROOT, first.path), "--exclude=./node_modules", "-czf", "-", "."], { maxBuffer: 1 << 28 }));
+    }
   });
-  readonly #packages: ReadonlyMap<string, Locked>;
+  readonly #packages: readonly Locked[];
 
   private constructor() {
     const { packages } = JSON.parse(textOf("package-lock.json")) as { readonly packages: Readonly<Record<string, Locked>> };
-    this.#packages = new Map(Object.entries(packages).map(([path, locked]) => [path.replace(/^node_modules\//, ""), locked]));
+    this.#packages = Object.entries(packages).map(([path, locked]) => ({ ...locked, path }));
   }
 
   static async start(): Promise<LocalRegistry> {
@@ -40,10 +48,10 @@ export class LocalRegistry implements AsyncDisposable {
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  #describe(name: string, { version, os, cpu }: Locked): unknown {
-    const path = join("node_modules", name, "package.json");
+  #describe(name: string, { path: directory, version, os, cpu }: Locked): unknown {
+    const path = join(directory, "package.json");
     const manifest = existsSync(join(ROOT, path)) ? JSON.parse(textOf(path)) : { name, version, os, cpu };
-    return { name, "dist-tags": { latest: version }, versions: { [version]: { ...manifest, dist: { tarball: `${this.url}/${name}/-/package.tgz` } } } };
+    return { ...manifest, dist: { tarball: `${this.url}/${name}/-/${version}.tgz` } };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

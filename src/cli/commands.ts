@@ -74,7 +74,7 @@ const operator: Group = {
 
 const services: Group = {
   kind: "group",
-  synopsis: "Registers services",
+  synopsis: "Registers services that run outside Kvorum, for discovery",
   usage: "services <subcommand> [options] [args]",
   help: `Registers services with an agent and deregisters them. An agent is responsible for its own services; the catalog lists those of all
 agents. For instance:

@@ -1,10 +1,10 @@
 import { KvorumError } from "../base/errors.ts";
 import { runCommand, type Terminal } from "./command.ts";
 import { COMMANDS, type Group, type Leaf, type Missing } from "./commands.ts";
+import { formatGroupHelp, formatOverview, suggestCommand } from "./overview.ts";
 import { hideSecrets } from "./process-list.ts";
 import { processTerminal } from "./process-terminal.ts";
 import { takeSignalsAsGo } from "./signals.ts";
-import { commandList } from "./usage.ts";
 
 const UNKNOWN_COMMAND = 127;
 
@@ -25,12 +25,12 @@ export async function run(argv: readonly string[], terminal: Terminal): Promise<
   if (completion !== null) return (await import("./completion/switch.ts")).switchCompletion(completion[1] === "install", terminal);
   if (/^--?(v|version)$/.test(name)) return run(["version"], terminal);
   if (asksForHelp(name)) {
-    terminal.write(overview());
+    terminal.write(formatOverview());
     return 0;
   }
   const found = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined;
   if (found !== undefined) return descend(name, found, args, terminal);
-  terminal.error(overview());
+  terminal.error(suggestCommand(name, COMMANDS) ?? formatOverview());
   return UNKNOWN_COMMAND;
 }
 
@@ -56,12 +56,14 @@ async function descend(name: string, found: Leaf | Group | Missing, args: readon
   const [next = "", ...rest] = args;
   const inner = Object.hasOwn(found.commands, next) ? found.commands[next] : undefined;
   if (inner !== undefined) return descend(next, inner, rest, terminal);
-  const help = groupHelp(found);
+  const help = formatGroupHelp(found);
   if (asksForHelp(next)) {
     terminal.write(`${help}\n`);
     return 0;
   }
   terminal.error(help);
+  const suggestion = suggestCommand(next, found.commands) ?? suggestOtherGroup(name, next);
+  if (suggestion !== undefined) terminal.error(`\n${suggestion}`);
   return 1;
 }
 
@@ -78,17 +80,13 @@ async function runLeaf({ load }: Leaf, args: readonly string[], terminal: Termin
   }
 }
 
+/** `service` and `services` are easily confused, and have no subcommand in common. */
+function suggestOtherGroup(group: string, subcommand: string): string | undefined {
+  const other = { service: "services", services: "service" }[group] ?? "";
+  const commands = COMMANDS[other];
+  return commands?.kind === "group" && Object.hasOwn(commands.commands, subcommand) ? `Did you mean "kvorum ${other} ${subcommand}"?` : undefined;
+}
+
 function asksForHelp(word: string): boolean {
   return /^--?(h|help)$/.test(word);
-}
-
-function groupHelp({ usage, help, commands }: Group): string {
-  const shown = Object.entries(commands).filter(([, command]) => !(command.kind === "command" && command.alias === true));
-  const list = shown.map(([name, { kind, synopsis }]) => [name, kind === "missing" ? `${synopsis} (not there yet)` : synopsis] as const);
-  return `Usage: kvorum ${usage}\n\n${help.replace(/^(?=.)/gm, "  ")}\n\nSubcommands:\n${commandList(list)}`;
-}
-
-function overview(): string {
-  const list = Object.entries(COMMANDS).map(([name, { kind, synopsis }]) => [name, kind === "missing" ? `${synopsis} (not in Kvorum)` : synopsis] as const);
-  return `Usage: kvorum [--version] [--help] <command> [<args>]\n\nAvailable commands are:\n${commandList(list)}\n`;
 }

@@ -1,8 +1,10 @@
 import { KvorumError, messageOf } from "../base/errors.ts";
 import { asPromise } from "../base/later.ts";
 import { Scope } from "../base/scope.ts";
-import { metricOptions, type RunningAgent, startAgent as startNode } from "../node/index.ts";
-import { type Clock, pause, realPlatform } from "../platform/index.ts";
+import { thisHost } from "../config/index.ts";
+import { metricOptions, type RunningAgent } from "../node/index.ts";
+import { type Clock, describeProcess, pause, realPlatform } from "../platform/index.ts";
+import { type AgentProcess, startAgentProcess } from "../swarm/index.ts";
 import { Client } from "./client.ts";
 import { type LoadedConfig, loadConfig, loadedOf, readAgain, withFreePorts } from "./config.ts";
 import type { Agent, AgentOptions, ClientRequest } from "./types.ts";
@@ -39,8 +41,18 @@ async function start(loaded: LoadedConfig, log: (line: string) => void): Promise
       metrics: metricOptions(runtime),
     });
     for (const warning of runtime.warnings) platform.log.logger.warn(warning);
-    const running = await startNode({ config: runtime, platform, readConfig: () => readAgain(loaded) });
-    if (runtime.server && (runtime.devMode || runtime.bootstrap)) await inCatalog(running, platform.clock);
+    const running = scope.use(
+      await startAgentProcess({
+        platform,
+        readConfig: (override) => readAgain(loaded, override),
+        dataDir: runtime.dataDir,
+        dataKeyFile: runtime.dataKeyFile,
+        engine: runtime.engine,
+        interfaces: thisHost.interfaces,
+        environment: describeProcess(),
+      }),
+    );
+    if (runtime.server && (runtime.devMode || runtime.bootstrap)) await inCatalog(running.agent, platform.clock);
     return new EmbeddedAgent(running, scope);
   } catch (error) {
     await scope[Symbol.asyncDispose]();
@@ -59,12 +71,17 @@ async function inCatalog({ ownBackend, name }: RunningAgent, clock: Clock): Prom
 }
 
 class EmbeddedAgent implements Agent {
-  readonly #running: RunningAgent;
+  readonly #process: AgentProcess;
   readonly stopped: Promise<void>;
 
-  constructor(running: RunningAgent, scope: Scope) {
-    this.#running = running;
+  constructor(running: AgentProcess, scope: Scope) {
+    this.#process = running;
     this.stopped = running.stopped.then(() => scope[Symbol.asyncDispose]());
+  }
+
+  /** The agent is replaced when the process joins or leaves a swarm. */
+  get #running(): RunningAgent {
+    return this.#process.agent;
   }
 
   get id(): string {

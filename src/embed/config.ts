@@ -1,5 +1,5 @@
 import { KvorumError } from "../base/errors.ts";
-import { type ConfigFiles, diskFiles, type RuntimeConfig, loadConfig as readConfig, thisHost } from "../config/index.ts";
+import { type ConfigFiles, diskFiles, type Override, type RuntimeConfig, loadConfig as readConfig, thisHost } from "../config/index.ts";
 import { freePorts } from "./free-ports.ts";
 import type { AgentConfig, ConfigRequest, Settings } from "./types.ts";
 
@@ -17,6 +17,7 @@ type Ports = Readonly<Record<string, unknown>>;
 const DEV_PORTS = ["server", "http", "dns", "serf_lan", "serf_wan"];
 /** Stand for files in the order of sources, and name the source in messages. */
 const DEV_PORTS_FILE = "<free ports>.json";
+const DEFAULTS_FILE = "<defaults>.json";
 const SETTINGS_FILE = "<settings>.json";
 
 const loaded = new WeakMap<AgentConfig, LoadedConfig>();
@@ -47,13 +48,18 @@ export async function withFreePorts(request: ConfigRequest): Promise<LoadedConfi
 }
 
 /** Reads the configuration anew, with the free ports it had. */
-export function readAgain({ request: { dev = false, files = [], settings = {} }, free }: Pick<LoadedConfig, "request" | "free">): Promise<RuntimeConfig> {
+export function readAgain(
+  { request: { dev = false, files = [], settings = {} }, free }: Pick<LoadedConfig, "request" | "free">,
+  override?: Override,
+): Promise<RuntimeConfig> {
   const ports = Object.fromEntries(Object.entries(portsOf(settings)).map(([name, port]) => [name, port === 0 ? free[name] : port]));
-  const own = new Map([
+  const own = new Map<string, Settings>([
+    // A library must not take over the host's Docker Engine unless it is configured to.
+    [DEFAULTS_FILE, { engine: "none" }],
     [DEV_PORTS_FILE, { ports: Object.fromEntries(DEV_PORTS.map((name) => [name, free[name]])) }],
     [SETTINGS_FILE, Object.keys(ports).length === 0 ? settings : { ...settings, ports }],
   ]);
-  const sources = [...(dev ? [DEV_PORTS_FILE] : []), ...files, SETTINGS_FILE];
+  const sources = [DEFAULTS_FILE, ...(dev ? [DEV_PORTS_FILE] : []), ...files, SETTINGS_FILE];
   return readConfig({
     flags: new Map<string, boolean | readonly string[]>([
       ["dev", dev],
@@ -61,6 +67,7 @@ export function readAgain({ request: { dev = false, files = [], settings = {} },
     ]),
     files: filesWith(own),
     host: thisHost,
+    override,
   });
 }
 

@@ -21,6 +21,7 @@ export type * from "./ports.ts";
 export { type RealPlatform, type RealPlatformOptions, realPlatform } from "./real.ts";
 export { Recurring, type RecurringOptions } from "./recurring.ts";
 export { leaveStandIn, relieveStandIn, type StandInOptions } from "./stand-in.ts";
+export { describeProcess } from "./this-process.ts";
 export { TlsContext, type TlsContextOptions, type TlsPeer } from "./tls-context.ts";
 export { openUnixDatagramSocket, type UnixDatagramSocket } from "./unix-datagram.ts";
 export { listenAtPath, type SocketAccess } from "./unix-socket.ts";

@@ -8,7 +8,7 @@ import type { RealPlatform } from "../platform/index.ts";
 import type { AgentEnvironment } from "./task-runner.ts";
 
 export interface OverlayHereOptions {
-  readonly platform: RealPlatform;
+  readonly platform: Omit<RealPlatform, "signals">;
   readonly environment: AgentEnvironment;
   readonly dataDir: string;
   /** The container engine of this machine; `undefined`: there is none. */

@@ -15,7 +15,7 @@ import { SwarmNode } from "./swarm-node.ts";
 import type { AgentEnvironment } from "./task-runner.ts";
 
 export interface AgentProcessOptions extends InnerOptions {
-  readonly platform: RealPlatform;
+  readonly platform: Omit<RealPlatform, "signals"> & Partial<Pick<RealPlatform, "signals">>;
   readonly environment: AgentEnvironment;
   readonly dataDir: string;
   readonly dataKeyFile: string;

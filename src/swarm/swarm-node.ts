@@ -43,7 +43,7 @@ import { publishing, trafficPort } from "./traffic.ts";
 export interface SwarmNodeParts {
   readonly inner: InnerAgent;
   readonly file: MembershipFile;
-  readonly platform: RealPlatform;
+  readonly platform: Omit<RealPlatform, "signals">;
   readonly interfaces: () => readonly NetInterface[];
   readonly environment: AgentEnvironment;
   /** The container engine of this machine; `undefined`: there is none. */

@@ -22,7 +22,7 @@ export interface TaskRunnerOptions {
   /** Of the swarm. */
   readonly nodeId: string;
   readonly work: Pick<AssignedWork, "read">;
-  readonly platform: RealPlatform;
+  readonly platform: Omit<RealPlatform, "signals">;
   readonly logger: Logger;
   readonly environment: AgentEnvironment;
   /** The container engine of this machine; `undefined`: there is none. */

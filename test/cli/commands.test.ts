@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
+import { COMMANDS } from "../../src/cli/commands.ts";
 import { consulVersion, version } from "../../src/model/index.ts";
 import { removeFolder, scratchFolder } from "../support/processes.ts";
 import { kvorum, ScriptedAgent } from "./support.ts";
@@ -10,10 +11,22 @@ describe("the command line", () => {
   it("lists its commands and ends with 127 where there is none, or an unknown one", async () => {
     const { code, err } = await kvorum([]);
     assert.equal(code, 127);
-    assert.match(err, /^Usage: kvorum \[--version\] \[--help\] <command> \[<args>\]\n\nAvailable commands are:\n {4}acl {12}/);
+    assert.match(err, /^Usage: kvorum \[--version\] \[--help\] <command> \[<args>\]\n\nRun a cluster:\n {4}agent /);
     assert.equal((await kvorum(["nosuch"])).code, 127);
     assert.equal((await kvorum(["toString"])).code, 127);
     assert.equal((await kvorum(["--help"])).code, 0);
+  });
+
+  it("lists every implemented command once, and no other", async () => {
+    const listed = [...(await kvorum(["--help"])).out.matchAll(/^ {4}(\S+)/gm)].map(([, name]) => name);
+    const implemented = Object.keys(COMMANDS).filter((name) => COMMANDS[name]?.kind !== "missing");
+    assert.deepEqual(listed.sort(), implemented.sort());
+  });
+
+  it("answers a typo with a suggestion", async () => {
+    assert.deepEqual(await kvorum(["memebrs"]), { code: 127, out: "", err: 'Unknown command "memebrs". Did you mean "members"?\n' });
+    assert.match((await kvorum(["kv", "gte"])).err, /Did you mean "get"\?\n$/);
+    assert.match((await kvorum(["services", "create"])).err, /Did you mean "kvorum service create"\?\n$/);
   });
 
   it("names the commands that it does not have", async () => {

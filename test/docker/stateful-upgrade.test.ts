@@ -13,6 +13,9 @@ import { Host } from "./host.ts";
 const [WEB_PORT, DATABASE_PORT] = [8080, 8081];
 const PASSWORD = "example-password";
 
+/** Slower failure detection, so that the old leader tolerates a restart on a busy machine. */
+const AGENT_FLAGS = ['-hcl=gossip_lan { probe_interval = "3s" probe_timeout = "2s" }'];
+
 const WEB = "trap exit TERM; echo ok > /tmp/index.html; busybox httpd -h /tmp; sleep 1000 & wait";
 
 /**
@@ -108,7 +111,7 @@ describe("a web service and a database that the previous release deployed", () =
     const directory = scratchFolder("db");
     using network = new Network(3);
     const hosts = network.hosts.map(
-      (host, at) => new Host({ ...host, name: `h${at + 1}`, folder: join(directory, `${at + 1}`), engineCommand: [engineProgram()] }),
+      (host, at) => new Host({ ...host, name: `h${at + 1}`, folder: join(directory, `${at + 1}`), engineCommand: [engineProgram()], agentFlags: AGENT_FLAGS }),
     ) as [Host, Host, Host];
     await using _hosts = { [Symbol.asyncDispose]: async () => void (await Promise.all(hosts.map((host) => host[Symbol.asyncDispose]()))) };
     const image = join(directory, "busybox.tar");

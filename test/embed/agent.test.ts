@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:net";
 import { describe, it } from "node:test";
 import { Client, KvorumError, loadConfig, startAgent } from "../../src/index.ts";
+import { until } from "../support/until.ts";
 
 describe("an agent inside a program", () => {
   it("needs no settings, runs beside others of its kind, and frees its ports", async () => {
@@ -36,6 +37,13 @@ describe("an agent inside a program", () => {
     await using agent = await startAgent({ config });
     await agent.client().kv.put("from", "the client agent");
     assert.equal((await server.client().kv.get("from")).value?.value.toString(), "the client agent");
+  });
+
+  it("runs services, as an agent of the command line does", async () => {
+    await using agent = await startAgent();
+    const body = JSON.stringify({ Name: "idle", TaskTemplate: { ContainerSpec: { Image: "process", Args: ["sleep", "1000"] } } });
+    await until("the service is created", () => fetch(`http://${agent.httpAddress}/v1/engine/services/create`, { method: "POST", body }).then(({ status }) => status === 201));
+    await until("its task runs", async () => /"State": ?"running"/.test(await (await fetch(`http://${agent.httpAddress}/v1/engine/tasks`)).text()));
   });
 
   it("tells when it has stopped", async () => {

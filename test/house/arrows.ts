@@ -64,7 +64,7 @@ export const ARROWS: Readonly<Record<string, readonly string[]>> = {
     "client",
     "watch",
   ],
-  embed: ["base", "platform", "client", "watch", "config", "node"],
+  embed: ["base", "platform", "client", "watch", "config", "node", "swarm"],
   swarm: [
     "base",
     "docker",

@@ -16,7 +16,7 @@ import {
   thisHost,
 } from "../../config/index.ts";
 import { consulVersion, metricOptions, StartEnded, type StopReason, version } from "../../node/index.ts";
-import { dumpMetricsOnSignal, realPlatform } from "../../platform/index.ts";
+import { describeProcess, dumpMetricsOnSignal, realPlatform } from "../../platform/index.ts";
 import { type AgentProcess, startAgentProcess } from "../../swarm/index.ts";
 import { AgentFiles } from "../agent-files.ts";
 import { banner, suggestions } from "../agent-output.ts";
@@ -100,7 +100,7 @@ async function serve({ config, read, terminal, deadline }: Serving): Promise<num
   try {
     const dockerHost = terminal.env["DOCKER_HOST"];
     const { dataDir, dataKeyFile, engine } = config;
-    const environment = { env: terminal.env, workingFolder: workingFolder(), userId: process.getuid?.() ?? 0, processId: process.pid };
+    const environment = { ...describeProcess(), env: terminal.env };
     const onReload = (): Disposable => manager.reloading();
     const { interfaces } = thisHost;
     const onReloaded = (error: unknown): Promise<void> => files.recordReload(error);
@@ -140,15 +140,6 @@ async function serve({ config, read, terminal, deadline }: Serving): Promise<num
   onStopping();
   await manager.done;
   return exitCode(reason);
-}
-
-/** Where this process was started; the folder may have been removed since. */
-function workingFolder(): string {
-  try {
-    return process.cwd();
-  } catch {
-    return "/";
-  }
 }
 
 async function writePid(path: string, scope: Scope): Promise<void> {

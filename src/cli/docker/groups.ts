@@ -10,7 +10,7 @@ const serviceRm = leaf("Remove one or more services", async () => (await import(
 
 export const service: Group = {
   kind: "group",
-  synopsis: "Runs services on the nodes of the cluster",
+  synopsis: "Runs and scales containers or processes on the cluster",
   usage: "service <subcommand> [options] [args]",
   help: `A service is a program that the cluster keeps running. Commands, options and output are those of the docker command line. For instance:
 

@@ -1,7 +1,7 @@
 import { DurationError, parseDuration } from "../../../base/duration.ts";
 import { flagTruth } from "../../flags.ts";
+import { nearest } from "../../nearest.ts";
 import { bytesOf, wordsOf } from "../spec/values.ts";
-import { nearest } from "./nearest.ts";
 import { composeFault, type Value } from "./values.ts";
 
 /** Makes of a value what its key stands for. Throws a `BadRequestError` that says where it is wrong. */

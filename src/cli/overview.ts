@@ -1,0 +1,46 @@
+// The help texts that list commands.
+import { COMMANDS, type Group } from "./commands.ts";
+import { nearest } from "./nearest.ts";
+import { commandList } from "./usage.ts";
+
+const SECTIONS: Readonly<Record<string, readonly string[]>> = {
+  "Run a cluster": ["agent", "init", "swarm", "node", "members", "join", "leave", "force-leave"],
+  "Deploy and run workloads": ["service", "stack", "secret", "config", "network", "why"],
+  "Store and coordinate": ["kv", "lock", "watch", "event", "exec"],
+  "Discover services": ["services", "catalog", "maint", "rtt"],
+  "Secure a cluster": ["acl", "login", "logout", "tls", "keygen", "keyring"],
+  "Operate and troubleshoot": ["snapshot", "operator", "validate", "reload", "info", "monitor", "debug", "version"],
+};
+
+/** Returns the top-level help, with the commands grouped by purpose. */
+export function formatOverview(): string {
+  const width = Math.max(...Object.keys(COMMANDS).map(({ length }) => length));
+  const sections = Object.entries(SECTIONS).map(([title, names]) => {
+    return `${title}:\n${commandList(names.map((name) => [name.padEnd(width), COMMANDS[name]?.synopsis ?? ""]))}`;
+  });
+  const usage = "Usage: kvorum [--version] [--help] <command> [<args>]";
+  return `${[usage, ...sections, "Run 'kvorum <command> --help' for the options of a command."].join("\n\n")}\n`;
+}
+
+export function formatGroupHelp({ usage, help, commands }: Group): string {
+  return `Usage: kvorum ${usage}\n\n${help.replace(/^(?=.)/gm, "  ")}\n\nSubcommands:\n${commandList(listVisible(commands))}`;
+}
+
+/** Returns a message that suggests the command that `word` is a typo of, if there is one. */
+export function suggestCommand(word: string, commands: Group["commands"]): string | undefined {
+  const match =
+    word === ""
+      ? undefined
+      : nearest(
+          word,
+          listVisible(commands).map(([name]) => name),
+        );
+  return match && `Unknown command ${JSON.stringify(word)}. Did you mean "${match}"?`;
+}
+
+/** Leaves out aliases, and the commands of Consul that are not implemented. */
+function listVisible(commands: Group["commands"]): (readonly [name: string, synopsis: string])[] {
+  return Object.entries(commands)
+    .filter(([, command]) => command.kind === "group" || (command.kind === "command" && command.alias !== true))
+    .map(([name, { synopsis }]) => [name, synopsis]);
+}

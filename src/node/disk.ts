@@ -1,5 +1,6 @@
 import { asNodeId } from "../base/ids.ts";
 import { newUuid } from "../server/index.ts";
+import { entryVersion, snapshotVersion } from "../state/index.ts";
 import { openDataFolder, openLevel, openMemory, writePeersInfo } from "../storage/index.ts";
 import type { OpenedStorage, StorageRequest } from "./options.ts";
 
@@ -16,7 +17,7 @@ export async function openDisk({ folder, wantedId, platform, encryption }: Stora
   const data = await openDataFolder({ platform, folder, encryption });
   try {
     const id = await data.nodeId(wantedId === "" ? undefined : wantedId);
-    const raft = await openLevel({ platform, folder, encryption });
+    const raft = await openLevel({ platform, folder, encryption, versions: { entryVersion, snapshotVersion } });
     await writePeersInfo(platform.files, folder);
     const close = async (): Promise<void> => {
       await raft[Symbol.asyncDispose]();

@@ -4,6 +4,7 @@ import { Scope } from "../base/scope.ts";
 import { asOwnerOf, type Platform } from "../platform/index.ts";
 import { type Configuration, type RaftStorage, recoverRaft, type ServerEntry, type StoredRaft } from "../raft/index.ts";
 import { StateHub } from "../server/index.ts";
+import { entryVersion, snapshotVersion } from "../state/index.ts";
 import { configurationOf, DataEncryption, forgetPeersFile, loadLevelDb, openDataFolder, openLevel, readPeersFile } from "../storage/index.ts";
 
 export interface RecoveryOptions {
@@ -85,7 +86,7 @@ async function recovering(options: RecoveryOptions, run: (found: Found) => Promi
     await using scope = new Scope();
     const data = scope.use(await openDataFolder({ platform, folder, encryption }));
     const id = await data.nodeId(undefined);
-    const storage = scope.use(await openLevel({ platform, folder, encryption }));
+    const storage = scope.use(await openLevel({ platform, folder, encryption, versions: { entryVersion, snapshotVersion } }));
     // Awaited here, or the scope would close first.
     return await run({ plan: planFor(id, await storage.log.load(), options), storage });
   };

@@ -1,6 +1,11 @@
 import type { RaftLog, SnapshotStore } from "../raft/index.ts";
-import { entryVersion, snapshotVersion } from "../state/index.ts";
 import type { FormatFile } from "./format.ts";
+
+/** Reads the log version of data that is opaque to the storage layer. */
+export interface VersionReader {
+  entryVersion(data: Uint8Array): number;
+  snapshotVersion(firstChunk: Uint8Array): number;
+}
 
 /**
  * Raises the format number before a log entry or snapshot of a newer log version reaches the disk.
@@ -8,17 +13,19 @@ import type { FormatFile } from "./format.ts";
  */
 export class FormatGuard {
   readonly #file: FormatFile;
+  readonly #versions: VersionReader;
   /** The file is known to cover this log version. Every format covers version 1. */
   #covered = 1;
 
-  constructor(file: FormatFile) {
+  constructor(file: FormatFile, versions: VersionReader) {
+    this.#versions = versions;
     this.#file = file;
   }
 
   wrapWrite(write: RaftLog["write"]): RaftLog["write"] {
     return (batch) => {
       let version = 0;
-      for (const entry of batch.entries) if (entry.kind === "command") version = Math.max(version, entryVersion(entry.data));
+      for (const entry of batch.entries) if (entry.kind === "command") version = Math.max(version, this.#versions.entryVersion(entry.data));
       return version <= this.#covered ? write(batch) : this.#cover(version).then(() => write(batch));
     };
   }
@@ -31,7 +38,7 @@ export class FormatGuard {
         let isFirst = true;
         return {
           write: async (chunk) => {
-            if (isFirst) await this.#cover(snapshotVersion(chunk));
+            if (isFirst) await this.#cover(this.#versions.snapshotVersion(chunk));
             isFirst = false;
             await sink.write(chunk);
           },

@@ -8,7 +8,7 @@ import type { DataEncryption } from "./encryption/data-encryption.ts";
 import { DataKeys } from "./encryption/data-keys.ts";
 import { CorruptError } from "./errors.ts";
 import { FormatFile } from "./format.ts";
-import { FormatGuard } from "./format-guard.ts";
+import { FormatGuard, type VersionReader } from "./format-guard.ts";
 import { findDamagedTable, inspectLevel, type LevelCondition } from "./level/inspect.ts";
 import { LevelLog } from "./level-log.ts";
 import { CACHE_BYTES, WRITE_BUFFER_BYTES } from "./limits.ts";
@@ -21,7 +21,11 @@ export interface LevelOptions {
   /** The data directory, taken before by `openDataFolder`. */
   readonly folder: string;
   readonly encryption?: DataEncryption | undefined;
+  /** Without it, the format number of the directory never rises. */
+  readonly versions?: VersionReader;
 }
+
+const UNVERSIONED: VersionReader = { entryVersion: () => 0, snapshotVersion: () => 0 };
 
 /**
  * Opens raft's storage below `<folder>/raft`: `log/` (LevelDB), `synced` (see `SyncedMark`) and `snapshots/`.
@@ -69,7 +73,7 @@ export async function openLevel(options: LevelOptions): Promise<RaftStorage> {
     blame,
     onSpaceChanged: measure,
   });
-  const guard = new FormatGuard(options.encryption?.format ?? new FormatFile(files, options.folder));
+  const guard = new FormatGuard(options.encryption?.format ?? new FormatFile(files, options.folder), options.versions ?? UNVERSIONED);
   let attached: Disposable | undefined;
   const close = async (): Promise<void> => {
     attached?.[Symbol.dispose]();

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { cannotRun } from "../support/missing.ts";
@@ -161,7 +162,9 @@ describe("a web service and a database that the previous release deployed", () =
       await upgrade(host);
       await load.waitForProgress(`after the upgrade of ${host.name}`);
     }
-    assert.deepEqual(await listContainers(hosts), containersBefore, "the upgrade restarts no task");
+    const history = await first.docker("service", "ps", "--no-trunc", "web", "db");
+    const logs = hosts.map((_host, at) => readFileSync(join(directory, `${at + 1}`, "agent.log"), "utf8"));
+    assert.deepEqual(await listContainers(hosts), containersBefore, ["The upgrade restarted a task", history, ...logs].join("\n\n"));
     await first.docker("swarm", "update", "--dispatcher-heartbeat=5s");
 
     for (const version of [1, 2]) {

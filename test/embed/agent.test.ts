@@ -42,7 +42,9 @@ describe("an agent inside a program", () => {
   it("runs services, as an agent of the command line does", async () => {
     await using agent = await startAgent();
     const body = JSON.stringify({ Name: "idle", TaskTemplate: { ContainerSpec: { Image: "process", Args: ["sleep", "1000"] } } });
-    await until("the service is created", () => fetch(`http://${agent.httpAddress}/v1/engine/services/create`, { method: "POST", body }).then(({ status }) => status === 201));
+    await until("the service is created", () =>
+      fetch(`http://${agent.httpAddress}/v1/engine/services/create`, { method: "POST", body }).then(({ status }) => status === 201),
+    );
     await until("its task runs", async () => /"State": ?"running"/.test(await (await fetch(`http://${agent.httpAddress}/v1/engine/tasks`)).text()));
   });
 

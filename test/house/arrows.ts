@@ -23,7 +23,7 @@ export const ARROWS: Readonly<Record<string, readonly string[]>> = {
   raft: ["base", "platform", "raft/core"],
   gossip: ["base", "platform", "model", "gossip/core"],
   rpc: ["base", "platform", "model"],
-  storage: ["base", "platform", "state", "raft"],
+  storage: ["base", "platform", "raft"],
   server: ["base", "platform", "model", "acl", "state", "filter", "journal", "raft", "rpc", "archive"],
   logins: ["base", "platform", "filter", "server"],
   "orchestrator/plan": ["base", "model", "state"],

@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import type { LogWrite, SnapshotStore } from "../../src/raft/index.ts";
-import { encodeCommand } from "../../src/state/index.ts";
+import { encodeCommand, entryVersion, snapshotVersion } from "../../src/state/index.ts";
 import { FormatFile } from "../../src/storage/format.ts";
 import { FormatGuard } from "../../src/storage/format-guard.ts";
 import { done, Bench as StateBench } from "../state/harness.ts";
@@ -32,7 +32,7 @@ describe("the data format number", () => {
   it("rises before a newer log entry is written", async () => {
     await using bench = await Bench.create();
     const atWrite: unknown[] = [];
-    const write = new FormatGuard(await createFile(bench)).wrapWrite(async () => void atWrite.push(await readFormat(bench)));
+    const write = new FormatGuard(await createFile(bench), { entryVersion, snapshotVersion }).wrapWrite(async () => void atWrite.push(await readFormat(bench)));
     for (const data of [encodeCommand({ type: "kv.reap", body: { upTo: 1 } }), encodeCommand({ type: "version.raise", body: { version: 2 } })]) {
       await write({ entries: [{ kind: "command", data }] } as unknown as LogWrite);
     }
@@ -43,7 +43,9 @@ describe("the data format number", () => {
     await using bench = await Bench.create();
     const atWrite: unknown[] = [];
     const sink = { write: async () => void atWrite.push(await readFormat(bench)) };
-    const snapshots = new FormatGuard(await createFile(bench)).wrapSnapshots({ create: async () => sink } as unknown as SnapshotStore);
+    const snapshots = new FormatGuard(await createFile(bench), { entryVersion, snapshotVersion }).wrapSnapshots({
+      create: async () => sink,
+    } as unknown as SnapshotStore);
     const state = new StateBench();
     const save = async (): Promise<void> => {
       const guarded = await snapshots.create(undefined as never);

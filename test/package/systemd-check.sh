@@ -69,7 +69,7 @@ features() {
     sh -c 'cat $SECRETS_DIR/password; echo; grep CapEff /proc/self/status; exec sleep 1d'
   create hog --limit-memory 16M --restart-condition none process sh -c 'exec tail /dev/zero'
   create slow --stop-signal SIGUSR1 --stop-grace-period 5m process \
-    sh -c "trap 'sleep 12; systemctl is-active network.target > $state/stopped; exit' USR1; sleep 1d & wait"
+    sh -c "trap 'sleep 12; touch $state/stopped; exit' USR1; sleep 1d & wait"
 
   eventually "a container serves its secret on a published port" '[ "$(curl -m 5 -s http://127.0.0.1:8080/password)" = hunter2 ]'
   check "the secret has its owner and mode" '[ "$(docker exec "$(container_of web)" stat -c %u:%g:%a /run/secrets/password)" = 999:998:400 ]'
@@ -108,7 +108,8 @@ features() {
 }
 
 rebooted() {
-  check "a task got its own signal and grace period while the network was up" '[ "$(cat $state/stopped)" = active ]'
+  check "a task got its own signal and grace period" '[ -e $state/stopped ]'
+  check "tasks stopped before the network" 'journalctl -q -b -1 | grep -E "Stopped (kvorum-tasks|target network)" | head -1 | grep -q kvorum-tasks'
   check "no unit failed at shutdown" '! journalctl -q -b -1 -u kvorum -u kvorum-tasks | grep "Failed with result"'
   check "Docker did not wait for the network plugin" '! journalctl -q -b -u docker | grep "Unable to locate plugin"'
   eventually "the container is back" '[ "$(curl -m 5 -s http://127.0.0.1:8080/password)" = hunter2 ]'

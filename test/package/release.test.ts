@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
@@ -85,6 +85,8 @@ describe("a release", () => {
     ])
       assert(existsSync(join(root, "usr", name)), name);
     assert.match(inside("kvorum", "version"), /^Kvorum v\d/);
+    // Concurrent tests add private addresses to this machine, which would make detection ambiguous.
+    writeFileSync(join(root, "etc/kvorum/bind.hcl"), 'bind_addr = "127.0.0.1"');
     assert.match(inside("kvorum", "validate", "/etc/kvorum"), /^Configuration is valid!$/m);
     assert.equal(inside("stat", "-c", "%U %a", "/var/lib/kvorum", "/etc/kvorum/kvorum.hcl"), "kvorum 750\nroot 640\n");
 

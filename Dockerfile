@@ -25,7 +25,7 @@ COPY --from=build /kvorum/package.json ./
 COPY --from=build /image/node_modules ./node_modules
 COPY --from=build /kvorum/dist ./dist
 COPY bin ./bin
-COPY docker/entrypoint.sh /usr/local/bin/docker-entrypoint.sh
+COPY packaging/docker/entrypoint.sh /usr/local/bin/docker-entrypoint.sh
 # both names, so that what was written for Consul's image finds its program
 RUN ln -s /kvorum/bin/kvorum /usr/local/bin/kvorum && ln -s /kvorum/bin/kvorum /usr/local/bin/consul
 VOLUME /consul/data

@@ -13,8 +13,8 @@ import { existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } 
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { isJsonArray, isJsonObject, type JsonValue } from "../src/base/json.ts";
-import { Client } from "../src/client/index.ts";
+import { Client } from "../src/api/client/index.ts";
+import { isJsonArray, isJsonObject, type JsonValue } from "../src/lib/util/json.ts";
 
 const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
 const MAX_SERVERS = 9;

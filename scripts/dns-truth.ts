@@ -1,11 +1,11 @@
-// Asks the questions of test/dns of a server that has Consul's command line, and writes down what it answered:
+// Asks the questions of test/unit/api/dns of a server that has Consul's command line, and writes down what it answered:
 //   node --import tsx scripts/dns-truth.ts PATH [GROUP …]
 // Only the real Consul 1.8.7 may be recorded; without PATH ending in `consul` the answers are printed and nothing is written.
 import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { recordGroup } from "../test/dns/recording.ts";
-import { GROUPS } from "../test/dns/tables.ts";
+import { recordGroup } from "../test/unit/api/dns/recording.ts";
+import { GROUPS } from "../test/unit/api/dns/tables.ts";
 
 /** What may stay without an answer: too short, answers themselves, and what Consul cannot write. */
 const SILENT = /^raw (00|00010100|00018100.*)$|longmeta/;

@@ -1,8 +1,8 @@
 import { parseArgs } from "node:util";
 import dnsPacket from "dns-packet";
-import { DnsAgent } from "../test/dns/recording.ts";
-import { reply, TestRecursor } from "../test/dns/support.ts";
 import { PROGRAM, peer } from "../test/support/programs.ts";
+import { DnsAgent } from "../test/unit/api/dns/recording.ts";
+import { reply, TestRecursor } from "../test/unit/api/dns/support.ts";
 import { catalogOf } from "./dns-walk/catalog.ts";
 import { configOf } from "./dns-walk/config.ts";
 import { questionOf } from "./dns-walk/questions.ts";

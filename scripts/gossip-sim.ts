@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
-import { LAN } from "../src/gossip/core/index.ts";
-import { measureDetection, measureFalsePositives, measureSpread } from "../test/gossip/sim/experiments.ts";
+import { LAN } from "../src/cluster/gossip/core/index.ts";
+import { measureDetection, measureFalsePositives, measureSpread } from "../test/unit/cluster/gossip/sim/experiments.ts";
 
 const USAGE = `npm run gossip-sim -- [--sizes 10,100,1000,5000] [--loss 0,0.25] [--seed S] [--only spread|detection|false]
 Runs the real gossip rules with many members on virtual time. Beyond 2000 members it needs memory: NODE_OPTIONS=--max-old-space-size=12000.`;

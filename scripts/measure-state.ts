@@ -1,8 +1,8 @@
 // What the state costs at a million keys: memory a key, time a write, a snapshot and a restore. Run with `node --expose-gc --import tsx scripts/measure-state.ts`.
 import { readFileSync } from "node:fs";
 import { performance } from "node:perf_hooks";
-import type { ByteString } from "../src/base/byte-string.ts";
-import { encodeCommand, StateStore } from "../src/state/index.ts";
+import type { ByteString } from "../src/lib/util/byte-string.ts";
+import { encodeCommand, StateStore } from "../src/server/state/index.ts";
 import { sampleCheck, sampleService } from "../test/support/samples.ts";
 
 const KEYS = Number(process.argv[2] ?? 1_000_000);

@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { messageOf } from "../src/base/errors.ts";
+import { messageOf } from "../src/lib/util/errors.ts";
 import { replayCommand, runSeed, type SeedRun, serversFor, WORLD_KINDS, type WorldKind } from "../test/sim/run-seed.ts";
 
 const USAGE = `npm run sim -- [--seeds N] [--first S] [--servers K] [--world ${WORLD_KINDS.join("|")}] [--storm-ms MS] [--trace] [--keep-going]

@@ -1,7 +1,5 @@
-import type { Agent, AgentConfig, AgentOptions, ConfigRequest } from "./embed/types.ts";
+import type { Agent, AgentConfig, AgentOptions, ConfigRequest } from "./daemon/embed/types.ts";
 
-export { type ErrorCode, KvorumError } from "./base/errors.ts";
-export type { JsonValue } from "./base/json.ts";
 export {
   type Answer,
   type CallOptions,
@@ -14,11 +12,13 @@ export {
   type Query,
   StatusError,
   TransportError,
-} from "./client/index.ts";
-export { Client } from "./embed/client.ts";
-export type { Lock, LockOptions } from "./embed/lock.ts";
-export type { Agent, AgentConfig, AgentOptions, ConfigRequest, Settings } from "./embed/types.ts";
-export type { WatchRequest } from "./embed/watch.ts";
+} from "./api/client/index.ts";
+export { Client } from "./daemon/embed/client.ts";
+export type { Lock, LockOptions } from "./daemon/embed/lock.ts";
+export type { Agent, AgentConfig, AgentOptions, ConfigRequest, Settings } from "./daemon/embed/types.ts";
+export type { WatchRequest } from "./daemon/embed/watch.ts";
+export { type ErrorCode, KvorumError } from "./lib/util/errors.ts";
+export type { JsonValue } from "./lib/util/json.ts";
 
 // The server's code is read with the first agent: programs that only want a client start sooner.
 
@@ -30,10 +30,10 @@ export type { WatchRequest } from "./embed/watch.ts";
  *     await agent.client().kv.put("greeting", "hello");
  */
 export async function startAgent(options: AgentOptions = {}): Promise<Agent> {
-  return (await import("./embed/agent.ts")).startAgent(options);
+  return (await import("./daemon/embed/agent.ts")).startAgent(options);
 }
 
 /** Reads a configuration for `startAgent` and checks it. Rejects with a `KvorumError` of code `config` that names source and setting. */
 export async function loadConfig(request: ConfigRequest = {}): Promise<AgentConfig> {
-  return (await import("./embed/config.ts")).loadConfig(request);
+  return (await import("./daemon/embed/config.ts")).loadConfig(request);
 }

@@ -1,7 +1,7 @@
 import dgram from "node:dgram";
 import net from "node:net";
-import { packetOf } from "../../test/dns/asking.ts";
 import type { ServerProcess } from "../../test/support/server-process.ts";
+import { packetOf } from "../../test/unit/api/dns/asking.ts";
 import { alternate, type Bench, withClusters } from "./contestants.ts";
 
 const PORT = 8600;

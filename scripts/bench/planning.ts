@@ -1,4 +1,4 @@
-import { FakeSwarm } from "../../test/orchestrator/support/fake-swarm.ts";
+import { FakeSwarm } from "../../test/unit/orchestrator/support/fake-swarm.ts";
 import type { Bench } from "./contestants.ts";
 import { REPLICAS, serviceOf, TASKS_PER_NODE } from "./crowd/services.ts";
 

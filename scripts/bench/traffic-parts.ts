@@ -1,10 +1,10 @@
 // A process of the benchmark of published ports: `serve HOST` answers every request, and sends without end at the next port; `agent HOST SERVER` and
 // `kernel HOST SERVER` are nodes whose published ports lead there by that path; `know HOST` is one that learns of 10,000 tasks, and tells what that costs.
 import { createServer } from "node:net";
-import { Scope } from "../../src/base/scope.ts";
+import { Traffic, type TrafficPath } from "../../src/agent/network/proxy/index.ts";
+import { realPlatform } from "../../src/lib/platform/index.ts";
+import { Scope } from "../../src/lib/util/scope.ts";
 import type { TrafficChanges, TrafficService } from "../../src/model/index.ts";
-import { realPlatform } from "../../src/platform/index.ts";
-import { Traffic, type TrafficPath } from "../../src/traffic/index.ts";
 import { until } from "../../test/support/until.ts";
 
 const PORT = 8500;

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import type { Scope } from "../../src/base/scope.ts";
+import type { Scope } from "../../src/lib/util/scope.ts";
 import { freeLoopback } from "../../test/support/addresses.ts";
 import { missingForNetworks, Network } from "../../test/support/network.ts";
 import { RunningProgram, removeFolder, scratchFolder } from "../../test/support/processes.ts";

@@ -1,7 +1,7 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { connect } from "node:net";
-import { Scope } from "../../src/base/scope.ts";
+import { Scope } from "../../src/lib/util/scope.ts";
 import { freeLoopback } from "../../test/support/addresses.ts";
 import { until } from "../../test/support/until.ts";
 import type { Bench } from "./contestants.ts";

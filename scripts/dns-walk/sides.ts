@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import type { Heard } from "../../test/dns/asking.ts";
-import type { DnsAgent } from "../../test/dns/recording.ts";
+import type { Heard } from "../../test/unit/api/dns/asking.ts";
+import type { DnsAgent } from "../../test/unit/api/dns/recording.ts";
 
 export interface Difference {
   readonly question: string;

@@ -1,6 +1,6 @@
-import type { Setting } from "../../src/config/index.ts";
-import type { SettingEntry } from "../../src/config/table/entry.ts";
-import { SETTINGS } from "../../src/config/table/index.ts";
+import type { Setting } from "../../src/daemon/config/index.ts";
+import type { SettingEntry } from "../../src/daemon/config/table/entry.ts";
+import { SETTINGS } from "../../src/daemon/config/table/index.ts";
 import { cell, table } from "./markdown.ts";
 
 /** The reference of all settings in Markdown. */

@@ -1,8 +1,8 @@
 import { rename, rm, symlink, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { messageOf } from "../base/errors.ts";
-import { LAST_ADDRESS_FILE, type RuntimeConfig } from "../config/index.ts";
-import type { Logger } from "../platform/index.ts";
+import { LAST_ADDRESS_FILE, type RuntimeConfig } from "../daemon/config/index.ts";
+import type { Logger } from "../lib/platform/index.ts";
+import { messageOf } from "../lib/util/errors.ts";
 import type { Terminal } from "./command.ts";
 
 /** Writes the small files through which the agent informs its next run and its systemd units. */

@@ -1,4 +1,4 @@
-import type { RunningAgent } from "../node/index.ts";
+import type { RunningAgent } from "../daemon/roles/index.ts";
 
 /** What an agent tells about itself when it has started. The layout is Consul's, since people and scripts read it; -1 is what it does not serve. */
 export function banner(
@@ -38,7 +38,7 @@ export function suggestions(httpAddress: string): string {
     curl '${url}/v1/kv/greeting?index=1&wait=30s'     with its index: answers when the key changes
     bin/kvorum kv put config/limit 10                        the same from the command line
     bin/kvorum kv get -recurse                               all keys
-    bin/kvorum service create --name web --replicas 3 process node server.js
+    bin/kvorum service create --name web --replicas 3 process node examples/hello-server.js
                                                              run a program three times, and keep it running
     bin/kvorum service ps web                                where it runs; bin/kvorum why web tells why
     bin/kvorum operator raft list-peers                      who is in the cluster

@@ -1,9 +1,9 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { KvorumError, messageOf } from "../base/errors.ts";
-import { fileError } from "../base/file-error.ts";
-import { decodeAsciiText } from "../base/text-file.ts";
-import { Client, type ClientOptions, clientOptionsOf, type TlsClientOptions, tlsFilesOf } from "../client/index.ts";
+import { Client, type ClientOptions, clientOptionsOf, type TlsClientOptions, tlsFilesOf } from "../api/client/index.ts";
+import { KvorumError, messageOf } from "../lib/util/errors.ts";
+import { fileError } from "../lib/util/file-error.ts";
+import { decodeAsciiText } from "../lib/util/text-file.ts";
 import type { Terminal } from "./command.ts";
 import type { FlagSpec, Flags } from "./flags.ts";
 import { readBytes, readText } from "./input.ts";

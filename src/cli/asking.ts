@@ -1,6 +1,6 @@
-import { KvorumError } from "../base/errors.ts";
-import { FileError } from "../base/file-error.ts";
-import type { Client } from "../client/index.ts";
+import type { Client } from "../api/client/index.ts";
+import { KvorumError } from "../lib/util/errors.ts";
+import { FileError } from "../lib/util/file-error.ts";
 import { clientOf } from "./api-flags.ts";
 import type { Terminal } from "./command.ts";
 import type { Flags } from "./flags.ts";

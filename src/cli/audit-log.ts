@@ -1,6 +1,6 @@
-import { messageOf } from "../base/errors.ts";
-import type { Scope } from "../base/scope.ts";
-import type { RuntimeConfig } from "../config/index.ts";
+import type { RuntimeConfig } from "../daemon/config/index.ts";
+import { messageOf } from "../lib/util/errors.ts";
+import type { Scope } from "../lib/util/scope.ts";
 import { LogFile } from "./log-file.ts";
 
 /** Opens the files that tell who changed what; `undefined`: none is asked for. Only their owner may read them. */

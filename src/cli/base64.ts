@@ -1,4 +1,4 @@
-import { BadRequestError } from "../base/errors.ts";
+import { BadRequestError } from "../lib/util/errors.ts";
 
 /** Decodes base 64 strictly, line ends allowed. Throws `BadRequestError` that names the first wrong place, as Go does. */
 export function decodeBase64(text: string): Buffer {

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { fileError } from "../base/file-error.ts";
-import { shellOf } from "../base/shell.ts";
+import { fileError } from "../lib/util/file-error.ts";
+import { shellOf } from "../lib/util/shell.ts";
 
 /** A command to run for the user. */
 export interface ChildRequest {

@@ -1,4 +1,4 @@
-import type { Environment } from "../client/index.ts";
+import type { Environment } from "../api/client/index.ts";
 import { FlagError, type FlagSpec, Flags, HelpRequest, parseFlags } from "./flags.ts";
 import { byName, commandHelp, flagList } from "./usage.ts";
 

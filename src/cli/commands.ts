@@ -1,4 +1,4 @@
-import { acl } from "./acl/commands.ts";
+import { acl } from "./consul/acl/commands.ts";
 import { config, network, node, secret, service, stack, swarm } from "./docker/groups.ts";
 import { type Group, type Leaf, leaf, type Missing, missing } from "./tree.ts";
 
@@ -14,9 +14,9 @@ const catalog: Group = {
     $ kvorum catalog nodes -service=web
     $ kvorum catalog services -tags`,
   commands: {
-    datacenters: leaf("Lists the datacenters", async () => (await import("./commands/catalog-datacenters.ts")).catalogDatacenters),
-    nodes: leaf("Lists the nodes of a datacenter", async () => (await import("./commands/catalog-nodes.ts")).catalogNodes),
-    services: leaf("Lists the services of a datacenter", async () => (await import("./commands/catalog-services.ts")).catalogServices),
+    datacenters: leaf("Lists the datacenters", async () => (await import("./consul/catalog-datacenters.ts")).catalogDatacenters),
+    nodes: leaf("Lists the nodes of a datacenter", async () => (await import("./consul/catalog-nodes.ts")).catalogNodes),
+    services: leaf("Lists the services of a datacenter", async () => (await import("./consul/catalog-services.ts")).catalogServices),
   },
 };
 
@@ -31,11 +31,11 @@ const kv: Group = {
     $ kvorum kv get -detailed config/limit
     $ kvorum kv delete config/limit`,
   commands: {
-    delete: leaf("Deletes a key or all keys under a prefix", async () => (await import("./commands/kv-delete.ts")).kvDelete),
-    export: leaf("Prints the keys under a prefix as JSON", async () => (await import("./commands/kv-export.ts")).kvExport),
-    get: leaf("Reads or lists keys", async () => (await import("./commands/kv-get.ts")).kvGet),
-    import: leaf("Writes keys from the JSON of an export", async () => (await import("./commands/kv-import.ts")).kvImport),
-    put: leaf("Writes a key", async () => (await import("./commands/kv-put.ts")).kvPut),
+    delete: leaf("Deletes a key or all keys under a prefix", async () => (await import("./consul/kv-delete.ts")).kvDelete),
+    export: leaf("Prints the keys under a prefix as JSON", async () => (await import("./consul/kv-export.ts")).kvExport),
+    get: leaf("Reads or lists keys", async () => (await import("./consul/kv-get.ts")).kvGet),
+    import: leaf("Writes keys from the JSON of an export", async () => (await import("./consul/kv-import.ts")).kvImport),
+    put: leaf("Writes a key", async () => (await import("./consul/kv-put.ts")).kvPut),
   },
 };
 
@@ -45,11 +45,11 @@ const raft: Group = {
   usage: "operator raft <subcommand> [options]",
   help: "Shows and changes which servers make up the cluster.",
   commands: {
-    "add-peer": leaf("Adds a server (Kvorum only)", async () => (await import("./commands/raft-change.ts")).addPeer),
-    "list-peers": leaf("Lists the servers", async () => (await import("./commands/raft-list-peers.ts")).listPeers),
-    recover: leaf("Recovers a cluster that lost its quorum (Kvorum only)", async () => (await import("./commands/raft-recover.ts")).recoverCommand),
-    "remove-peer": leaf("Removes a server", async () => (await import("./commands/raft-change.ts")).removePeer),
-    "transfer-leader": leaf("Transfers leadership to another server (Kvorum only)", async () => (await import("./commands/raft-change.ts")).transferLeader),
+    "add-peer": leaf("Adds a server (Kvorum only)", async () => (await import("./consul/raft-change.ts")).addPeer),
+    "list-peers": leaf("Lists the servers", async () => (await import("./consul/raft-list-peers.ts")).listPeers),
+    recover: leaf("Recovers a cluster that lost its quorum (Kvorum only)", async () => (await import("./consul/raft-recover.ts")).recoverCommand),
+    "remove-peer": leaf("Removes a server", async () => (await import("./consul/raft-change.ts")).removePeer),
+    "transfer-leader": leaf("Transfers leadership to another server (Kvorum only)", async () => (await import("./consul/raft-change.ts")).transferLeader),
   },
 };
 
@@ -59,8 +59,8 @@ const autopilot: Group = {
   usage: "operator autopilot <subcommand> [options]",
   help: "Shows and changes how the cluster manages its own servers.",
   commands: {
-    "get-config": leaf("Shows the settings", async () => (await import("./commands/autopilot.ts")).getConfig),
-    "set-config": leaf("Changes settings", async () => (await import("./commands/autopilot.ts")).setConfig),
+    "get-config": leaf("Shows the settings", async () => (await import("./consul/autopilot.ts")).getConfig),
+    "set-config": leaf("Changes settings", async () => (await import("./consul/autopilot.ts")).setConfig),
   },
 };
 
@@ -82,8 +82,8 @@ agents. For instance:
     $ kvorum services register web.json
     $ kvorum services deregister -id=web`,
   commands: {
-    deregister: leaf("Deregisters services from an agent", async () => (await import("./commands/services-deregister.ts")).deregister),
-    register: leaf("Registers services with an agent", async () => (await import("./commands/services-register.ts")).register),
+    deregister: leaf("Deregisters services from an agent", async () => (await import("./consul/services-deregister.ts")).deregister),
+    register: leaf("Registers services with an agent", async () => (await import("./consul/services-register.ts")).register),
   },
 };
 
@@ -97,9 +97,9 @@ const snapshot: Group = {
     $ kvorum snapshot inspect backup.snap
     $ kvorum snapshot restore backup.snap`,
   commands: {
-    inspect: leaf("Describes a snapshot file", async () => (await import("./commands/snapshot.ts")).snapshotInspect),
-    restore: leaf("Replaces the store with a snapshot", async () => (await import("./commands/snapshot.ts")).snapshotRestore),
-    save: leaf("Writes the store to a file", async () => (await import("./commands/snapshot.ts")).snapshotSave),
+    inspect: leaf("Describes a snapshot file", async () => (await import("./consul/snapshot.ts")).snapshotInspect),
+    restore: leaf("Replaces the store with a snapshot", async () => (await import("./consul/snapshot.ts")).snapshotRestore),
+    save: leaf("Writes the store to a file", async () => (await import("./consul/snapshot.ts")).snapshotSave),
   },
 };
 
@@ -118,14 +118,14 @@ const tls: Group = {
       synopsis: "Makes certificate authorities",
       usage: "tls ca <subcommand> [options]",
       help: "Makes certificate authorities.",
-      commands: { create: leaf("Makes a certificate authority", async () => (await import("./commands/tls.ts")).caCreate) },
+      commands: { create: leaf("Makes a certificate authority", async () => (await import("./consul/tls.ts")).caCreate) },
     },
     cert: {
       kind: "group",
       synopsis: "Makes certificates of an authority",
       usage: "tls cert <subcommand> [options]",
       help: "Makes certificates of an authority.",
-      commands: { create: leaf("Makes a certificate", async () => (await import("./commands/tls.ts")).certCreate) },
+      commands: { create: leaf("Makes a certificate", async () => (await import("./consul/tls.ts")).certCreate) },
     },
   },
 };
@@ -133,33 +133,33 @@ const tls: Group = {
 /** The commands of Consul 1.8.7 and those of the docker command line that are about a cluster, in the order of their names. */
 export const COMMANDS: Readonly<Record<string, Leaf | Group | Missing>> = {
   acl,
-  agent: leaf("Runs an agent", async () => (await import("./commands/agent.ts")).agent),
+  agent: leaf("Runs an agent", async () => (await import("./consul/agent.ts")).agent),
   catalog,
   config,
   connect: missing("Works with Connect"),
-  debug: leaf("Records what an agent does, to help find a fault", async () => (await import("./commands/debug.ts")).debug),
-  event: leaf("Fires an event", async () => (await import("./commands/event.ts")).fireEvent),
-  exec: leaf("Runs a command on nodes", async () => (await import("./commands/exec.ts")).exec),
-  "force-leave": leaf("Removes a failed member from the cluster", async () => (await import("./commands/force-leave.ts")).forceLeave),
-  info: leaf("Shows the state of a running agent in figures", async () => (await import("./commands/info.ts")).info),
+  debug: leaf("Records what an agent does, to help find a fault", async () => (await import("./consul/debug.ts")).debug),
+  event: leaf("Fires an event", async () => (await import("./consul/event.ts")).fireEvent),
+  exec: leaf("Runs a command on nodes", async () => (await import("./consul/exec.ts")).exec),
+  "force-leave": leaf("Removes a failed member from the cluster", async () => (await import("./consul/force-leave.ts")).forceLeave),
+  info: leaf("Shows the state of a running agent in figures", async () => (await import("./consul/info.ts")).info),
   init: leaf("Begins a secure cluster (Kvorum only)", async () => (await import("./docker/init.ts")).init),
   intention: missing("Works with Connect intentions"),
-  join: leaf("Makes an agent join a cluster", async () => (await import("./commands/join.ts")).join),
-  keygen: leaf("Makes an encryption key", async () => (await import("./commands/keygen.ts")).keygen),
-  keyring: leaf("Manages the keys of gossip encryption", async () => (await import("./commands/keyring.ts")).keyring),
+  join: leaf("Makes an agent join a cluster", async () => (await import("./consul/join.ts")).join),
+  keygen: leaf("Makes an encryption key", async () => (await import("./consul/keygen.ts")).keygen),
+  keyring: leaf("Manages the keys of gossip encryption", async () => (await import("./consul/keyring.ts")).keyring),
   kv,
-  leave: leaf("Makes an agent leave its cluster and stop", async () => (await import("./commands/agent-asks.ts")).leave),
-  lock: leaf("Runs a command while holding a lock", async () => (await import("./commands/lock.ts")).lock),
-  login: leaf("Logs in by an auth method", async () => (await import("./acl/others.ts")).login),
-  logout: leaf("Removes a token made by login", async () => (await import("./acl/others.ts")).logout),
-  maint: leaf("Takes a node or service out of use for maintenance", async () => (await import("./commands/maint.ts")).maint),
-  members: leaf("Lists the members of a cluster", async () => (await import("./commands/members.ts")).members),
-  monitor: leaf("Streams the log of an agent", async () => (await import("./commands/monitor.ts")).monitor),
+  leave: leaf("Makes an agent leave its cluster and stop", async () => (await import("./consul/agent-asks.ts")).leave),
+  lock: leaf("Runs a command while holding a lock", async () => (await import("./consul/lock.ts")).lock),
+  login: leaf("Logs in by an auth method", async () => (await import("./consul/acl/others.ts")).login),
+  logout: leaf("Removes a token made by login", async () => (await import("./consul/acl/others.ts")).logout),
+  maint: leaf("Takes a node or service out of use for maintenance", async () => (await import("./consul/maint.ts")).maint),
+  members: leaf("Lists the members of a cluster", async () => (await import("./consul/members.ts")).members),
+  monitor: leaf("Streams the log of an agent", async () => (await import("./consul/monitor.ts")).monitor),
   network,
   node,
   operator,
-  reload: leaf("Reloads the configuration of an agent", async () => (await import("./commands/agent-asks.ts")).reload),
-  rtt: leaf("Estimates the time between two nodes", async () => (await import("./commands/rtt.ts")).rtt),
+  reload: leaf("Reloads the configuration of an agent", async () => (await import("./consul/agent-asks.ts")).reload),
+  rtt: leaf("Estimates the time between two nodes", async () => (await import("./consul/rtt.ts")).rtt),
   secret,
   service,
   services,
@@ -167,8 +167,8 @@ export const COMMANDS: Readonly<Record<string, Leaf | Group | Missing>> = {
   stack,
   swarm,
   tls,
-  validate: leaf("Checks configuration files", async () => (await import("./commands/validate.ts")).validate),
-  version: leaf("Prints the version", async () => (await import("./commands/version.ts")).versionCommand),
-  watch: leaf("Runs a command whenever keys, services or nodes change", async () => (await import("./commands/watch.ts")).watch),
+  validate: leaf("Checks configuration files", async () => (await import("./consul/validate.ts")).validate),
+  version: leaf("Prints the version", async () => (await import("./consul/version.ts")).versionCommand),
+  watch: leaf("Runs a command whenever keys, services or nodes change", async () => (await import("./consul/watch.ts")).watch),
   why: leaf("Explains why tasks are where they are", async () => (await import("./docker/why.ts")).why),
 };

@@ -1,6 +1,6 @@
-import { FileError } from "../base/file-error.ts";
-import { isJsonObject, type JsonObject, type JsonValue } from "../base/json.ts";
-import { ConfigError, type ConfigFiles, diskFiles, loadDefinitions } from "../config/index.ts";
+import { ConfigError, type ConfigFiles, diskFiles, loadDefinitions } from "../daemon/config/index.ts";
+import { FileError } from "../lib/util/file-error.ts";
+import { isJsonObject, type JsonObject, type JsonValue } from "../lib/util/json.ts";
 import { definitionJson } from "../model/index.ts";
 import { refused } from "./asking.ts";
 import type { Terminal } from "./command.ts";

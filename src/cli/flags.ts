@@ -1,4 +1,4 @@
-import { DurationError, parseDuration } from "../base/duration.ts";
+import { DurationError, parseDuration } from "../lib/util/duration.ts";
 
 /**
  * How the value of a flag is read.

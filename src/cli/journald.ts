@@ -1,5 +1,5 @@
 import { fstatSync } from "node:fs";
-import type { LogLevel } from "../platform/index.ts";
+import type { LogLevel } from "../lib/platform/index.ts";
 import type { Terminal } from "./command.ts";
 
 /** Syslog priorities, as described in sd-daemon(3). */

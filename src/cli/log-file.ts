@@ -1,5 +1,5 @@
 import { type FileHandle, open } from "node:fs/promises";
-import { realClock } from "../platform/index.ts";
+import { realClock } from "../lib/platform/index.ts";
 import { Rotation, type RotationRules } from "./rotation.ts";
 
 /** Lines that wait for room on the disk; beyond it the oldest are dropped. An hour of a quiet agent. */

@@ -1,6 +1,6 @@
-import { KvorumError, messageOf } from "../base/errors.ts";
-import type { RuntimeConfig } from "../config/index.ts";
-import type { LogLevel } from "../platform/index.ts";
+import type { RuntimeConfig } from "../daemon/config/index.ts";
+import type { LogLevel } from "../lib/platform/index.ts";
+import { KvorumError, messageOf } from "../lib/util/errors.ts";
 import type { Terminal } from "./command.ts";
 import { isJournalStream, withPriority } from "./journald.ts";
 import { LogFile } from "./log-file.ts";

@@ -1,4 +1,4 @@
-import { KvorumError } from "../base/errors.ts";
+import { KvorumError } from "../lib/util/errors.ts";
 import { runCommand, type Terminal } from "./command.ts";
 import { COMMANDS, type Group, type Leaf, type Missing } from "./commands.ts";
 import { formatGroupHelp, formatOverview, suggestCommand } from "./overview.ts";

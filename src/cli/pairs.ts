@@ -1,4 +1,4 @@
-import { goQuote } from "../base/go-quote.ts";
+import { goQuote } from "../lib/util/go-quote.ts";
 import { refused, tooMany } from "./asking.ts";
 import type { Terminal } from "./command.ts";
 import type { FlagSpec, Flags } from "./flags.ts";

@@ -1,4 +1,4 @@
-import { LinearPattern } from "../base/linear-pattern.ts";
+import { LinearPattern } from "../lib/util/linear-pattern.ts";
 import type { Flags } from "./flags.ts";
 
 /** What is wrong with the flags that choose whom an event means (-node, -service, -tag), in Consul's words; `undefined`: nothing. */

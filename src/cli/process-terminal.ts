@@ -1,5 +1,5 @@
 import { fstatSync, writeSync } from "node:fs";
-import { fileError } from "../base/file-error.ts";
+import { fileError } from "../lib/util/file-error.ts";
 import type { InterruptSignal, Terminal } from "./command.ts";
 import { ignoresHangup } from "./signals.ts";
 

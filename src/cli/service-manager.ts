@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
-import { passBugs } from "../base/assert.ts";
-import { openUnixDatagramSocket } from "../platform/index.ts";
+import { openUnixDatagramSocket } from "../lib/platform/index.ts";
+import { passBugs } from "../lib/util/assert.ts";
 
 /**
  * Reports the state of this process to systemd if a unit of `Type=notify` started it (sd_notify).

@@ -1,5 +1,5 @@
-import { formatDurationMs } from "../base/duration.ts";
-import { Timer } from "../platform/index.ts";
+import { Timer } from "../lib/platform/index.ts";
+import { formatDurationMs } from "../lib/util/duration.ts";
 import type { Terminal } from "./command.ts";
 
 /** Time to flush output after an orderly stop, before open connections are abandoned. */

@@ -1,4 +1,4 @@
-import type { Signals, StopSignal } from "../platform/index.ts";
+import type { Signals, StopSignal } from "../lib/platform/index.ts";
 
 /**
  * Remembers a stop signal that arrives during startup, and replays it to each startup step that

@@ -1,5 +1,5 @@
-import { KvorumError } from "../base/errors.ts";
-import { type LogLevel, openUnixDatagramSocket, type UnixDatagramSocket } from "../platform/index.ts";
+import { type LogLevel, openUnixDatagramSocket, type UnixDatagramSocket } from "../lib/platform/index.ts";
+import { KvorumError } from "../lib/util/errors.ts";
 import { PRIORITIES } from "./journald.ts";
 
 /** Facility codes of RFC 5424, by the names that `syslog_facility` accepts. */

@@ -1,4 +1,4 @@
-import { dictionary, finite, flag, list, type Members, oneOf, optional, plain, record, type Shape, text, variants } from "../base/shape.ts";
+import { dictionary, finite, flag, list, type Members, oneOf, optional, plain, record, type Shape, text, variants } from "../lib/util/shape.ts";
 import type { AclAuthMethodRow, AclPolicyRow, AclTable, NodeIdentity, ServiceIdentity } from "./acl.ts";
 import type { AclLinkInput, AclRoleInput, AclTokenInput, AclWrite, BindingRuleInput, GrantsInput, LegacyTokenInput } from "./acl-calls.ts";
 import type { Unstored } from "./changes.ts";

@@ -1,4 +1,4 @@
-import type { JsonObject } from "../base/json.ts";
+import type { JsonObject } from "../lib/util/json.ts";
 import type { Check, ServiceInstance } from "./catalog.ts";
 
 /** What a check does and how; empty and 0 stand for "not said". Consul api-docs, agent: register check. */

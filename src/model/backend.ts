@@ -1,4 +1,4 @@
-import type { Soon } from "../base/later.ts";
+import type { Soon } from "../lib/util/later.ts";
 import type { MethodName, RequestOf, ResponseOf } from "./methods.ts";
 import type { ReadOptions, WriteOptions } from "./options.ts";
 

@@ -1,4 +1,4 @@
-import type { Coordinate } from "../base/network-coordinate.ts";
+import type { Coordinate } from "../lib/util/network-coordinate.ts";
 
 /** Where a node is in the network, as it said itself. Consul api-docs, coordinate. */
 export interface NodeCoordinate {

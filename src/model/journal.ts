@@ -1,4 +1,4 @@
-import type { ByteString } from "../base/byte-string.ts";
+import type { ByteString } from "../lib/util/byte-string.ts";
 
 /** What happened, as one server saw it. */
 export type Happening =

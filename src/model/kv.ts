@@ -1,4 +1,4 @@
-import type { ByteString } from "../base/byte-string.ts";
+import type { ByteString } from "../lib/util/byte-string.ts";
 
 /** A key of the store as every reader sees it. Consul api-docs, KV store. */
 export interface KvEntry {

@@ -1,4 +1,4 @@
-import { count, finite, type Members, oneOf, optional, record, type Shape, text } from "../base/shape.ts";
+import { count, finite, type Members, oneOf, optional, record, type Shape, text } from "../lib/util/shape.ts";
 import type { Read, ReadOptions, WriteOptions } from "./options.ts";
 
 /**

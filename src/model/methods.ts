@@ -1,5 +1,5 @@
-import type { ByteString } from "../base/byte-string.ts";
-import { byteString, bytes, count, dictionary, finite, flag, having, list, oneOf, optional, plain, record, type Shape, text } from "../base/shape.ts";
+import type { ByteString } from "../lib/util/byte-string.ts";
+import { byteString, bytes, count, dictionary, finite, flag, having, list, oneOf, optional, plain, record, type Shape, text } from "../lib/util/shape.ts";
 import type { AclFound, AclReplication, TokenGrants } from "./acl-calls.ts";
 import { aclTableShape, aclWriteShape } from "./acl-shapes.ts";
 import type { CatalogNode, Check, CheckedInstance, ServiceInstance, ServiceWithNode } from "./catalog.ts";
@@ -23,11 +23,11 @@ import {
   registrationShape,
   sessionRequestShape,
 } from "./shapes.ts";
-import type { Admission, Admitted, Assignments, EngineRequest, EngineResponse, NodeAccess, NodeNetworks, NodeReport } from "./swarm/calls.ts";
-import type { LogPiece } from "./swarm/logs.ts";
-import type { MissingCapabilities, NodeRow, ServiceRow, TaskRow } from "./swarm/rows.ts";
-import type { TrafficChanges } from "./swarm/traffic.ts";
 import type { TxnAnswer } from "./txn.ts";
+import type { Admission, Admitted, Assignments, EngineRequest, EngineResponse, NodeAccess, NodeNetworks, NodeReport } from "./workload/calls.ts";
+import type { LogPiece } from "./workload/logs.ts";
+import type { MissingCapabilities, NodeRow, ServiceRow, TaskRow } from "./workload/rows.ts";
+import type { TrafficChanges } from "./workload/traffic.ts";
 
 /** A server that does not tell how it is within this counts as unhealthy. */
 const STATUS_MS = 1_500;

@@ -1,5 +1,5 @@
-import { goQuote } from "../base/go-quote.ts";
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../base/json.ts";
+import { goQuote } from "../lib/util/go-quote.ts";
+import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../lib/util/json.ts";
 import type { ServiceDefinition } from "./agent.ts";
 import type { CatalogNode, ServiceInstance } from "./catalog.ts";
 

@@ -17,7 +17,7 @@ import {
   uint64,
   variants,
   whole,
-} from "../base/shape.ts";
+} from "../lib/util/shape.ts";
 import type { CatalogNode, Check, Registration, ServiceInstance } from "./catalog.ts";
 import type { NodeCoordinate } from "./coordinate.ts";
 import type { KvRead, KvWrite } from "./kv.ts";

@@ -1,9 +1,9 @@
 import { timingSafeEqual } from "node:crypto";
-import { KvorumError } from "../base/errors.ts";
-import type { SerialQueue } from "../base/serial-queue.ts";
+import { KvorumError } from "../lib/util/errors.ts";
+import type { SerialQueue } from "../lib/util/serial-queue.ts";
 import { type Admission, type Admitted, type ClusterRow, type NodeRole, type NodeRow, newSwarmId, type SwarmChange } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
-import type { SwarmView } from "../state/index.ts";
+import type { SwarmView } from "../server/state/index.ts";
 import { maxAdmissionsAtOnce, maxWaitingAdmissions } from "./limits.ts";
 import { statusCodeOf } from "./plan/index.ts";
 

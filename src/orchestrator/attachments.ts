@@ -1,5 +1,5 @@
-import { deepEqual } from "../base/deep-equal.ts";
-import { BadRequestError, KvorumError } from "../base/errors.ts";
+import { deepEqual } from "../lib/util/deep-equal.ts";
+import { BadRequestError, KvorumError } from "../lib/util/errors.ts";
 import type { AttachedContainer } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { Controllers } from "./controllers.ts";

@@ -1,9 +1,9 @@
-import { KvorumError, messageOf } from "../base/errors.ts";
-import type { Scope } from "../base/scope.ts";
-import { digestOf } from "../certificates/index.ts";
-import { pause } from "../platform/index.ts";
+import { digestOf } from "../lib/pki/index.ts";
+import { pause } from "../lib/platform/index.ts";
+import { KvorumError, messageOf } from "../lib/util/errors.ts";
+import type { Scope } from "../lib/util/scope.ts";
 import type { OrchestratorContext } from "../server/index.ts";
-import type { SwarmView } from "../state/index.ts";
+import type { SwarmView } from "../server/state/index.ts";
 import { planRetryMs } from "./limits.ts";
 import { Wake } from "./wake.ts";
 

@@ -1,8 +1,8 @@
-import { differences } from "../base/cow-diff.ts";
-import type { FrozenTree } from "../base/cow-tree.ts";
-import { deepEqual } from "../base/deep-equal.ts";
+import { differences } from "../lib/util/cow-diff.ts";
+import type { FrozenTree } from "../lib/util/cow-tree.ts";
+import { deepEqual } from "../lib/util/deep-equal.ts";
 import type { ClusterEvent, NodeRow, ServiceRow, SwarmTable } from "../model/index.ts";
-import { type StateStore, type SwarmView, WatchSet } from "../state/index.ts";
+import { type StateStore, type SwarmView, WatchSet } from "../server/state/index.ts";
 
 const TABLES = ["services", "nodes", "secrets", "configs", "networks"] as const;
 type Attributes = Readonly<Record<string, string>>;

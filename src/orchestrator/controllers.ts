@@ -1,7 +1,7 @@
-import { KvorumError, messageOf } from "../base/errors.ts";
-import type { Scope } from "../base/scope.ts";
+import { parseAddress, pause } from "../lib/platform/index.ts";
+import { KvorumError, messageOf } from "../lib/util/errors.ts";
+import type { Scope } from "../lib/util/scope.ts";
 import type { SwarmChange } from "../model/index.ts";
-import { parseAddress, pause } from "../platform/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
 import { maxPlanChanges, planRetryMs } from "./limits.ts";
 import { nextRunOf } from "./next-run.ts";

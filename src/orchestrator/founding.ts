@@ -1,7 +1,7 @@
-import { createAuthority } from "../certificates/index.ts";
+import { createAuthority } from "../lib/pki/index.ts";
 import { type ClusterRow, newSwarmId } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
-import { DEFAULT_SPEC, firstNetworks } from "./api/index.ts";
+import { DEFAULT_SPEC, firstNetworks } from "./control/index.ts";
 
 /** What `swarm init` decides once for the life of the cluster. */
 export type ClusterOptions = Partial<Pick<ClusterRow, "defaultAddressPools" | "subnetSize" | "dataPathPort" | "authority" | "joinSecrets" | "restricted">>;

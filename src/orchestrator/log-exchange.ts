@@ -1,6 +1,6 @@
-import { KvorumError } from "../base/errors.ts";
+import type { Clock } from "../lib/platform/index.ts";
+import { KvorumError } from "../lib/util/errors.ts";
 import type { LogPiece } from "../model/index.ts";
-import type { Clock } from "../platform/index.ts";
 import { LOG_SESSION_MS, maxLogBytes, maxLogSessions } from "./limits.ts";
 
 /** Approximate memory of a line besides its text, so that empty lines count too. */

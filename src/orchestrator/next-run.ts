@@ -1,5 +1,5 @@
-import { BadRequestError } from "../base/errors.ts";
-import { nextCronTime } from "../platform/index.ts";
+import { nextCronTime } from "../lib/platform/index.ts";
+import { BadRequestError } from "../lib/util/errors.ts";
 
 /** When a job runs next, milliseconds since 1970; `undefined`: never again. */
 export function nextRunOf(schedule: Parameters<typeof nextCronTime>[0], after: number): number | undefined {

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
-import { differences } from "../base/cow-diff.ts";
+import { differences } from "../lib/util/cow-diff.ts";
 import type { NodeAddresses } from "../model/index.ts";
-import type { SwarmView } from "../state/index.ts";
+import type { SwarmView } from "../server/state/index.ts";
 
 /**
  * Lists the addresses of the cluster's nodes. The digest depends only on the addresses, so agents

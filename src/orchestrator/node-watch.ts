@@ -1,8 +1,8 @@
-import { differences } from "../base/cow-diff.ts";
-import type { FrozenTree } from "../base/cow-tree.ts";
+import { differences } from "../lib/util/cow-diff.ts";
+import type { FrozenTree } from "../lib/util/cow-tree.ts";
 import type { NodeRow } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
-import type { SwarmView } from "../state/index.ts";
+import type { SwarmView } from "../server/state/index.ts";
 import { maxMemberPauseMs, memberPauseMs, memberRest } from "./limits.ts";
 
 /**

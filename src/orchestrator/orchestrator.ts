@@ -1,11 +1,11 @@
-import { KvorumError } from "../base/errors.ts";
-import type { Scope } from "../base/scope.ts";
-import { SerialQueue } from "../base/serial-queue.ts";
+import { KvorumError } from "../lib/util/errors.ts";
+import type { Scope } from "../lib/util/scope.ts";
+import { SerialQueue } from "../lib/util/serial-queue.ts";
 import type { OrchestratorContext, OrchestratorPort } from "../server/index.ts";
 import { Admissions } from "./admissions.ts";
-import { requestHandler } from "./api/index.ts";
 import { Attachments } from "./attachments.ts";
 import { endRotations } from "./authority-rotation.ts";
+import { requestHandler } from "./control/index.ts";
 import { Controllers } from "./controllers.ts";
 import { type ClusterOptions, foundCluster } from "./founding.ts";
 import { maxWaitingRequests } from "./limits.ts";

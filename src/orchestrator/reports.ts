@@ -1,7 +1,7 @@
-import { KvorumError } from "../base/errors.ts";
+import { KvorumError } from "../lib/util/errors.ts";
 import type { NodeDescription, NodeReport, NodeRow, TaskReport, TaskRow, TaskStatus } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
-import type { SwarmView } from "../state/index.ts";
+import type { SwarmView } from "../server/state/index.ts";
 import { maxReportedStatuses, maxReportTries, maxWaitingReports } from "./limits.ts";
 import { buildStatus, rank, statusCodeOf, withoutTimes } from "./plan/index.ts";
 

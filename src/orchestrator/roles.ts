@@ -1,7 +1,7 @@
-import { KvorumError, messageOf } from "../base/errors.ts";
-import type { Scope } from "../base/scope.ts";
+import { pause } from "../lib/platform/index.ts";
+import { KvorumError, messageOf } from "../lib/util/errors.ts";
+import type { Scope } from "../lib/util/scope.ts";
 import type { NodeRole, NodeRow, SwarmChange } from "../model/index.ts";
-import { pause } from "../platform/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
 import { planRetryMs } from "./limits.ts";
 import { NodeWatch } from "./node-watch.ts";

@@ -1,4 +1,4 @@
-import type { Clock } from "../platform/index.ts";
+import type { Clock } from "../lib/platform/index.ts";
 import { planLook, planSliceMs } from "./limits.ts";
 
 /** Keeps long work in short turns: `next` waits for a later turn of the event loop whenever this one has taken long enough. */

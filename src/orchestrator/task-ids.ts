@@ -1,5 +1,5 @@
+import type { Random } from "../lib/platform/index.ts";
 import { newSwarmId } from "../model/index.ts";
-import type { Random } from "../platform/index.ts";
 import { scatteredTaskIds, sharedIdCharacters } from "./limits.ts";
 
 /** Ids for new tasks. Those of a large batch begin alike, which keeps them together in the store: a write then copies a few nodes of the tree, not one for each task. */

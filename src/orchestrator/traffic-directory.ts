@@ -1,6 +1,6 @@
-import { KvorumError } from "../base/errors.ts";
+import { pause } from "../lib/platform/index.ts";
+import { KvorumError } from "../lib/util/errors.ts";
 import { newSwarmId, type TrafficChanges, type TrafficQuestion } from "../model/index.ts";
-import { pause } from "../platform/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import { TRAFFIC_GONE_MS, TRAFFIC_TAKEN_MS } from "./limits.ts";
 import { NodeAddressList } from "./node-addresses.ts";

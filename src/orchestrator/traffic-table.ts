@@ -1,7 +1,7 @@
-import { differences } from "../base/cow-diff.ts";
-import { CowTree } from "../base/cow-tree.ts";
-import { deepEqual } from "../base/deep-equal.ts";
-import { BadRequestError } from "../base/errors.ts";
+import { differences } from "../lib/util/cow-diff.ts";
+import { CowTree } from "../lib/util/cow-tree.ts";
+import { deepEqual } from "../lib/util/deep-equal.ts";
+import { BadRequestError } from "../lib/util/errors.ts";
 import {
   expandContainerSpec,
   isOnLostEngine,
@@ -13,7 +13,7 @@ import {
   type TrafficTask,
   taskName,
 } from "../model/index.ts";
-import type { SwarmView } from "../state/index.ts";
+import type { SwarmView } from "../server/state/index.ts";
 import { hasEnded, isRunning, isWanted } from "./plan/index.ts";
 import { TrafficHistory } from "./traffic-history.ts";
 

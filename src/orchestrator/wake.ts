@@ -1,4 +1,4 @@
-import type { Clock } from "../platform/index.ts";
+import type { Clock } from "../lib/platform/index.ts";
 
 /** What a loop sleeps on: it goes on when it is called, when a time has come, or when it has to end. */
 export class Wake {

@@ -1,12 +1,12 @@
-import { KvorumError } from "../base/errors.ts";
-import { Later } from "../base/later.ts";
+import type { Deadline, Deadlines } from "../cluster/rpc/index.ts";
+import type { Clock, Gauge, Random } from "../lib/platform/index.ts";
+import { KvorumError } from "../lib/util/errors.ts";
+import { Later } from "../lib/util/later.ts";
 import type { ReadOptions } from "../model/index.ts";
-import type { Clock, Gauge, Random } from "../platform/index.ts";
-import type { Deadline, Deadlines } from "../rpc/index.ts";
-import { type Indexed, WatchSet } from "../state/index.ts";
 import { cancelled, type OnCancel } from "./cancel.ts";
 import { maxWaiters, waitJitterFraction, wakeLook, wakeSliceMs } from "./limits.ts";
 import type { LockTurns, LockWait } from "./lock-turns.ts";
+import { type Indexed, WatchSet } from "./state/index.ts";
 
 export interface BlockingOptions {
   readonly deadlines: Deadlines;

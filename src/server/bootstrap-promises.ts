@@ -1,6 +1,6 @@
+import type { RaftNode } from "../cluster/raft/index.ts";
+import type { Clock } from "../lib/platform/index.ts";
 import type { RequestOf } from "../model/index.ts";
-import type { Clock } from "../platform/index.ts";
-import type { RaftNode } from "../raft/index.ts";
 import { pledgeMs } from "./limits.ts";
 
 /**

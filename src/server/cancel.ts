@@ -1,4 +1,4 @@
-import { CancelledError, type KvorumError } from "../base/errors.ts";
+import { CancelledError, type KvorumError } from "../lib/util/errors.ts";
 
 /** What a backend is handed to stop a wait early. */
 export type OnCancel = ((cancel: () => void) => void) | undefined;

@@ -1,5 +1,5 @@
-import type { Clock } from "../platform/index.ts";
-import type { RaftNode } from "../raft/index.ts";
+import type { RaftNode } from "../cluster/raft/index.ts";
+import type { Clock } from "../lib/platform/index.ts";
 import { contactLostMs } from "./limits.ts";
 
 /** Calls whenever this server has known no leader for `contactLostMs`. */

@@ -1,6 +1,6 @@
-import { inBackground } from "../base/background.ts";
-import { messageOf } from "../base/errors.ts";
-import { Recurring, untilAligned } from "../platform/index.ts";
+import { Recurring, untilAligned } from "../lib/platform/index.ts";
+import { inBackground } from "../lib/util/background.ts";
+import { messageOf } from "../lib/util/errors.ts";
 import type { ServerContext } from "./context.ts";
 import { contactIntervalMs } from "./limits.ts";
 

@@ -1,11 +1,10 @@
-import { type ErrorCode, KvorumError } from "../base/errors.ts";
-import type { Journal } from "../journal/index.ts";
-import type { Logger, Platform } from "../platform/index.ts";
-import type { RaftNode } from "../raft/index.ts";
-import type { Rpc } from "../rpc/index.ts";
-import { type Bodies, type CommandType, dependsOnVersion, encodeCommand, type Results, type StateStore } from "../state/index.ts";
+import type { RaftNode } from "../cluster/raft/index.ts";
+import type { Rpc } from "../cluster/rpc/index.ts";
+import type { Logger, Platform } from "../lib/platform/index.ts";
+import { type ErrorCode, KvorumError } from "../lib/util/errors.ts";
 import type { Access } from "./access/access.ts";
 import type { BootstrapPromises } from "./bootstrap-promises.ts";
+import type { Journal } from "./event-log/index.ts";
 import type { Leadership } from "./leadership.ts";
 import type { LockAttempts } from "./lock-attempts.ts";
 import type { LockDelays } from "./lock-delays.ts";
@@ -15,6 +14,7 @@ import type { LoginsPort } from "./logins-port.ts";
 import type { Members } from "./members.ts";
 import type { ServerMeters } from "./meters.ts";
 import type { PoolsPort, ServerSettings } from "./ports.ts";
+import { type Bodies, type CommandType, dependsOnVersion, encodeCommand, type Results, type StateStore } from "./state/index.ts";
 
 /** What the endpoints and duties of one server share. */
 export interface ServerContext {

@@ -1,7 +1,7 @@
-import { type ErrorCode, KvorumError, NoLeaderError } from "../base/errors.ts";
-import type { NodeId } from "../base/ids.ts";
-import type { Clock, Counter, Random } from "../platform/index.ts";
-import type { Deadline, Deadlines } from "../rpc/index.ts";
+import type { Deadline, Deadlines } from "../cluster/rpc/index.ts";
+import type { Clock, Counter, Random } from "../lib/platform/index.ts";
+import { type ErrorCode, KvorumError, NoLeaderError } from "../lib/util/errors.ts";
+import type { NodeId } from "../lib/util/ids.ts";
 import { Cancel, cancelled } from "./cancel.ts";
 import type { Leadership } from "./leadership.ts";
 import { movedGraceMs, retryPauseMs } from "./limits.ts";

@@ -1,6 +1,6 @@
-import { messageOf } from "../base/errors.ts";
-import { Scope } from "../base/scope.ts";
-import { Recurring } from "../platform/index.ts";
+import { Recurring } from "../lib/platform/index.ts";
+import { messageOf } from "../lib/util/errors.ts";
+import { Scope } from "../lib/util/scope.ts";
 import type { ServerContext } from "./context.ts";
 import { foundingIntervalMs, pledgeMs } from "./limits.ts";
 import type { Member } from "./ports.ts";

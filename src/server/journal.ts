@@ -1,7 +1,7 @@
-import { unreachable } from "../base/assert.ts";
-import { Journal } from "../journal/index.ts";
+import { unreachable } from "../lib/util/assert.ts";
 import type { Happening, JournalPage, RequestOf } from "../model/index.ts";
 import type { ServerContext } from "./context.ts";
+import { Journal } from "./event-log/index.ts";
 import { journalPauseMs, maxJournalWaitMs } from "./limits.ts";
 import type { ServerOptions } from "./ports.ts";
 

@@ -1,4 +1,4 @@
-import type { LeadershipView, RaftNode } from "../raft/index.ts";
+import type { LeadershipView, RaftNode } from "../cluster/raft/index.ts";
 
 /** Who leads, as raft last told; asked on every call, so it is kept at hand. */
 export class Leadership implements Disposable {

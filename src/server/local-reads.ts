@@ -1,8 +1,8 @@
 import type { ReadMeta, RequestOf } from "../model/index.ts";
-import { type StateStore, WatchSet } from "../state/index.ts";
 import type { Access } from "./access/access.ts";
 import type { LocalExecution, QueryExecutions } from "./endpoints/query-execute.ts";
 import { READS, type ReadMethodName, type ValueOf } from "./endpoints/reads.ts";
+import { type StateStore, WatchSet } from "./state/index.ts";
 
 /** What a read of the state at hand found. */
 export interface LocalRead<M extends ReadMethodName> {

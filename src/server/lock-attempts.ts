@@ -1,4 +1,4 @@
-import type { ByteString } from "../base/byte-string.ts";
+import type { ByteString } from "../lib/util/byte-string.ts";
 
 /**
  * Attempts to lock a key, one at a time in the log. When a lock is given back, all who waited for it try at once, and all but one lose: those hear so from the

@@ -1,6 +1,6 @@
-import type { ByteString } from "../base/byte-string.ts";
-import { Heap, type HeapItem } from "../base/heap.ts";
-import type { Clock } from "../platform/index.ts";
+import type { Clock } from "../lib/platform/index.ts";
+import type { ByteString } from "../lib/util/byte-string.ts";
+import { Heap, type HeapItem } from "../lib/util/heap.ts";
 import { maxLockDelays } from "./limits.ts";
 
 interface Delay extends HeapItem {

@@ -1,6 +1,6 @@
+import type { Deadline, Deadlines } from "../cluster/rpc/index.ts";
+import type { Clock } from "../lib/platform/index.ts";
 import type { KvEntry } from "../model/index.ts";
-import type { Clock } from "../platform/index.ts";
-import type { Deadline, Deadlines } from "../rpc/index.ts";
 import { lockHoldBackMs, lockTurnMs } from "./limits.ts";
 
 /** One who waits for a change of a key that was locked when the wait began. */

@@ -1,7 +1,7 @@
-import { KvorumError } from "../base/errors.ts";
+import type { RaftNode } from "../cluster/raft/index.ts";
+import { KvorumError } from "../lib/util/errors.ts";
 import type { ServerStats } from "../model/index.ts";
-import type { RaftNode } from "../raft/index.ts";
-import { FIRST_RECORDED_VERSION, LOG_VERSION, type StateStore } from "../state/index.ts";
+import { FIRST_RECORDED_VERSION, LOG_VERSION, type StateStore } from "./state/index.ts";
 
 /**
  * Tracks the log version that the leader may write. The version is part of the replicated state

@@ -1,4 +1,4 @@
-import { KvorumError } from "../base/errors.ts";
+import { KvorumError } from "../lib/util/errors.ts";
 import type { AclAuthMethodRow } from "../model/index.ts";
 
 /** Whoever an auth method has recognised. */

@@ -1,4 +1,4 @@
-import type { NodeId } from "../base/ids.ts";
+import type { NodeId } from "../lib/util/ids.ts";
 
 /** A server or agent as whoever watches the members sees it. */
 export interface Member {

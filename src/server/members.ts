@@ -1,5 +1,5 @@
-import { perObject } from "../base/per-object.ts";
-import type { RaftNode } from "../raft/index.ts";
+import type { RaftNode } from "../cluster/raft/index.ts";
+import { perObject } from "../lib/util/per-object.ts";
 import type { Member, MemberSource, PoolAgent } from "./ports.ts";
 import type { RaftMembers } from "./raft-members.ts";
 

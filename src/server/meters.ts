@@ -1,4 +1,4 @@
-import type { Counter, Gauge, Histogram, Metrics } from "../platform/index.ts";
+import type { Counter, Gauge, Histogram, Metrics } from "../lib/platform/index.ts";
 
 /** What the server room counts, under Consul's telemetry names. */
 export interface ServerMeters {

@@ -1,5 +1,5 @@
-import { distanceSeconds } from "../base/network-coordinate.ts";
-import type { StateStore } from "../state/index.ts";
+import { distanceSeconds } from "../lib/util/network-coordinate.ts";
+import type { StateStore } from "./state/index.ts";
 
 /** The segment that everybody is in. */
 const SEGMENT = "";

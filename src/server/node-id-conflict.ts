@@ -1,4 +1,4 @@
-import { isSameUuid } from "../base/uuid.ts";
+import { isSameUuid } from "../lib/util/uuid.ts";
 import type { CatalogNode } from "../model/index.ts";
 import type { ServerContext } from "./context.ts";
 

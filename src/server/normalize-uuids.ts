@@ -1,4 +1,4 @@
-import { normalizeUuid } from "../base/uuid.ts";
+import { normalizeUuid } from "../lib/util/uuid.ts";
 import type { AclWrite, KvRead, KvWrite, MethodName, RequestOf, TxnOp } from "../model/index.ts";
 
 /**

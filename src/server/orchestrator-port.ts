@@ -1,4 +1,5 @@
-import type { Scope } from "../base/scope.ts";
+import type { Logger, Platform } from "../lib/platform/index.ts";
+import type { Scope } from "../lib/util/scope.ts";
 import type {
   Admission,
   Admitted,
@@ -12,9 +13,8 @@ import type {
   TrafficChanges,
   TrafficQuestion,
 } from "../model/index.ts";
-import type { Logger, Platform } from "../platform/index.ts";
-import type { SwarmView } from "../state/index.ts";
 import type { Member } from "./member.ts";
+import type { SwarmView } from "./state/index.ts";
 
 /** The orchestrator as the leader runs it. `node` hands it to the server, which calls it on the leader alone. */
 export interface OrchestratorPort {

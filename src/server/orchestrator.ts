@@ -1,10 +1,10 @@
 import type { SwarmChange, TaskReport } from "../model/index.ts";
-import { type SwarmView, WatchSet } from "../state/index.ts";
 import { done, propose, type ServerContext } from "./context.ts";
 import { silentServerMs } from "./limits.ts";
 import type { OrchestratorContext } from "./orchestrator-port.ts";
 import type { MemberSource } from "./ports.ts";
 import { PresumedLost } from "./presumed-lost.ts";
+import { type SwarmView, WatchSet } from "./state/index.ts";
 
 /** The server's own parts, as an orchestrator sees them. */
 export function orchestratorContext(context: ServerContext, pool: MemberSource | undefined): OrchestratorContext {

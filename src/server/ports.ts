@@ -1,8 +1,8 @@
-import type { NodeId } from "../base/ids.ts";
+import type { RaftNode } from "../cluster/raft/index.ts";
+import type { Rpc } from "../cluster/rpc/index.ts";
+import type { Platform } from "../lib/platform/index.ts";
+import type { NodeId } from "../lib/util/ids.ts";
 import type { AutopilotConfig, Backend, DatacenterCoordinates, Happening, KeyringAnswer, RequestOf } from "../model/index.ts";
-import type { Platform } from "../platform/index.ts";
-import type { RaftNode } from "../raft/index.ts";
-import type { Rpc } from "../rpc/index.ts";
 import type { AccessSettings } from "./access/tokens.ts";
 import type { IntroductionRules, LoginsPort } from "./logins-port.ts";
 import type { Member } from "./member.ts";

@@ -1,5 +1,5 @@
-import { perObject } from "../base/per-object.ts";
-import type { Clock } from "../platform/index.ts";
+import type { Clock } from "../lib/platform/index.ts";
+import { perObject } from "../lib/util/per-object.ts";
 import { presumedLostAccusers, presumedLostMs, suspicionLookMs } from "./limits.ts";
 import type { Member, MemberSource } from "./ports.ts";
 

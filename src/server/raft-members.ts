@@ -1,9 +1,9 @@
+import type { RaftNode } from "../cluster/raft/index.ts";
+import type { Clock } from "../lib/platform/index.ts";
 import { consulVersion } from "../model/index.ts";
-import type { Clock } from "../platform/index.ts";
-import type { RaftNode } from "../raft/index.ts";
-import type { StateStore } from "../state/index.ts";
 import type { Leadership } from "./leadership.ts";
 import type { Member } from "./ports.ts";
+import type { StateStore } from "./state/index.ts";
 
 /**
  * The members as raft knows them: its configuration, and on the leader the time since each server's last answer.

@@ -1,12 +1,11 @@
-import { KvorumError } from "../base/errors.ts";
-import { Later } from "../base/later.ts";
-import { STABLE_SHAPE } from "../base/stable-shape.ts";
-import { FilterCache } from "../filter/index.ts";
+import type { RaftNode } from "../cluster/raft/index.ts";
+import type { Rpc } from "../cluster/rpc/index.ts";
+import type { Clock } from "../lib/platform/index.ts";
+import { KvorumError } from "../lib/util/errors.ts";
+import { Later } from "../lib/util/later.ts";
+import { STABLE_SHAPE } from "../lib/util/stable-shape.ts";
+import { FilterCache } from "../model/filter/index.ts";
 import type { Read, ReadMeta, ReadOptions, RequestOf, ResponseOf } from "../model/index.ts";
-import type { Clock } from "../platform/index.ts";
-import type { RaftNode } from "../raft/index.ts";
-import type { Rpc } from "../rpc/index.ts";
-import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
 import type { Access } from "./access/access.ts";
 import type { Requester } from "./access/gate.ts";
 import type { BlockingQueries, WaitBasis } from "./blocking.ts";
@@ -18,6 +17,7 @@ import type { Leadership } from "./leadership.ts";
 import { maxWaitMs } from "./limits.ts";
 import type { ServerMeters } from "./meters.ts";
 import { SharedReads } from "./shared-reads.ts";
+import type { Indexed, StateStore, WatchSet } from "./state/index.ts";
 
 const ON_LEADER = { lastContactMs: 0, knownLeader: true } as const;
 

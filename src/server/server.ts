@@ -1,6 +1,6 @@
-import { KvorumError } from "../base/errors.ts";
-import type { Later } from "../base/later.ts";
-import { Scope } from "../base/scope.ts";
+import { KvorumError } from "../lib/util/errors.ts";
+import type { Later } from "../lib/util/later.ts";
+import { Scope } from "../lib/util/scope.ts";
 import { type Backend, METHODS, type MethodName, type RequestOf, type ResponseOf, type Streams } from "../model/index.ts";
 import { Access } from "./access/access.ts";
 import { NO_ACCESS_CONTROL } from "./access/tokens.ts";

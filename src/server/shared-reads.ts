@@ -1,7 +1,7 @@
-import { STABLE_SHAPE } from "../base/stable-shape.ts";
+import { STABLE_SHAPE } from "../lib/util/stable-shape.ts";
 import type { MethodName, ReadOptions } from "../model/index.ts";
-import { type Indexed, type StateStore, WatchSet } from "../state/index.ts";
 import { maxSharedReads, maxSharedRows } from "./limits.ts";
+import { type Indexed, type StateStore, WatchSet } from "./state/index.ts";
 
 /** Reads of the catalog: many ask the same again and again, or wait for it at a time, and it changes far less often than keys do. */
 const SHARED: ReadonlySet<MethodName> = new Set<MethodName>([

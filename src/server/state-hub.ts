@@ -1,6 +1,6 @@
-import type { Platform } from "../platform/index.ts";
-import { type StateEvent, StateStore } from "../state/index.ts";
+import type { Platform } from "../lib/platform/index.ts";
 import { LockDelays } from "./lock-delays.ts";
+import { type StateEvent, StateStore } from "./state/index.ts";
 
 /** The state of this server and who hears of its commits. Made before raft, since raft replays its log into it at the start. */
 export class StateHub {

@@ -1,4 +1,4 @@
-import type { UnixMs } from "../platform/index.ts";
+import type { UnixMs } from "../lib/platform/index.ts";
 
 const DAYS_TO_MARCH_OF_0 = 719_468;
 const DAYS_PER_ERA = 146_097;

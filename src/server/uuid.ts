@@ -1,4 +1,4 @@
-import type { Random } from "../platform/index.ts";
+import type { Random } from "../lib/platform/index.ts";
 
 /** 16 random bytes as UUID text of version 4. */
 export function newUuid(random: Random): string {

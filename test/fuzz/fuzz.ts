@@ -1,4 +1,4 @@
-import { messageOf } from "../../src/base/errors.ts";
+import { messageOf } from "../../src/lib/util/errors.ts";
 import { inputOf } from "./mutations.ts";
 
 /** A parser, and what has to hold for it whatever comes in. */

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import { parseRules } from "../../src/acl/index.ts";
-import { BadRequestError, KvorumError } from "../../src/base/errors.ts";
-import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../src/base/json.ts";
-import { JsonSyntaxError, parseWholeJson } from "../../src/base/json-parse.ts";
 import { readDocument } from "../../src/cli/docker/compose/document.ts";
 import { overlaid } from "../../src/cli/docker/compose/merge.ts";
 import { composeFile } from "../../src/cli/docker/compose/schema.ts";
-import { checkedInstanceRow, compileFilter, FilterFault, nodeRow } from "../../src/filter/index.ts";
-import { parseHcl } from "../../src/hcl/index.ts";
-import { CHECKED, NODES } from "../filter/rows.ts";
+import { parseHcl } from "../../src/lib/hcl/index.ts";
+import { BadRequestError, KvorumError } from "../../src/lib/util/errors.ts";
+import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../src/lib/util/json.ts";
+import { JsonSyntaxError, parseWholeJson } from "../../src/lib/util/json-parse.ts";
+import { parseRules } from "../../src/model/acl/index.ts";
+import { checkedInstanceRow, compileFilter, FilterFault, nodeRow } from "../../src/model/filter/index.ts";
+import { CHECKED, NODES } from "../unit/model/filter/rows.ts";
 import type { FuzzTarget } from "./fuzz.ts";
 import { same, unlessRefused } from "./refusals.ts";
 

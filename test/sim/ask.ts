@@ -1,5 +1,5 @@
-import { BugError } from "../../src/base/assert.ts";
-import { type ErrorCode, KvorumError } from "../../src/base/errors.ts";
+import { BugError } from "../../src/lib/util/assert.ts";
+import { type ErrorCode, KvorumError } from "../../src/lib/util/errors.ts";
 import type { Outcome } from "./checkers/history.ts";
 import type { SimProcess } from "./engine/process.ts";
 import type { Scheduler } from "./engine/scheduler.ts";

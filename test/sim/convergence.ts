@@ -1,5 +1,5 @@
-import type { NodeId } from "../../src/base/ids.ts";
-import type { RaftNode } from "../../src/raft/index.ts";
+import type { RaftNode } from "../../src/cluster/raft/index.ts";
+import type { NodeId } from "../../src/lib/util/ids.ts";
 
 type Status = ReturnType<RaftNode["status"]>;
 

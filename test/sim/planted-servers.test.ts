@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Soon } from "../../src/base/later.ts";
+import type { StateMachine } from "../../src/cluster/raft/index.ts";
+import type { Soon } from "../../src/lib/util/later.ts";
 import type { Backend, MethodName, RequestOf, ResponseOf } from "../../src/model/index.ts";
-import type { StateMachine } from "../../src/raft/index.ts";
 import { firstFailure } from "./first-failure.ts";
 import type { ServerPlants } from "./server/server-place.ts";
 import { ServerWorld } from "./server/server-world.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { asIndex } from "../../src/base/ids.ts";
-import type { RaftLog, RaftMessage, RaftStorage } from "../../src/raft/index.ts";
+import type { RaftLog, RaftMessage, RaftStorage } from "../../src/cluster/raft/index.ts";
+import { asIndex } from "../../src/lib/util/ids.ts";
 import { firstFailure } from "./first-failure.ts";
 import type { Tamper } from "./ports/raft-transport.ts";
 import { RaftWorld, type RaftWorldOptions } from "./raft/raft-world.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { messageOf } from "../../src/base/errors.ts";
+import { messageOf } from "../../src/lib/util/errors.ts";
 import { replayCommand, runSeed, type SeedRun, serversFor, type WorldKind } from "./run-seed.ts";
 
 /** Short storms, many of them: what one seed does not meet, the next does. */

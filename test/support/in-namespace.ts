@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { it } from "node:test";
 import { fileURLToPath } from "node:url";
-import type { Clock } from "../../src/platform/index.ts";
+import type { Clock } from "../../src/lib/platform/index.ts";
 import { cannotRun } from "./missing.ts";
 import { missingForNetworks } from "./network.ts";
 

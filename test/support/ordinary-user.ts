@@ -2,7 +2,7 @@ import { execFile, execFileSync } from "node:child_process";
 import { chmodSync, chownSync, copyFileSync, cpSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { ROOT } from "../house/files.ts";
+import { ROOT } from "../architecture/files.ts";
 import { freeLoopback } from "./addresses.ts";
 import { RunningProgram, removeFolder, scratchFolder } from "./processes.ts";
 import { until } from "./until.ts";

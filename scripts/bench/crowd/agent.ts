@@ -1,15 +1,15 @@
-import { asNodeId } from "../../../src/base/ids.ts";
-import { Scope } from "../../../src/base/scope.ts";
+import type { Driver, Facts, Registrations } from "../../../src/agent/tasks/ports.ts";
+import { Reporter } from "../../../src/agent/tasks/reporter.ts";
+import { Tasks } from "../../../src/agent/tasks/tasks.ts";
+import { Rpc } from "../../../src/cluster/rpc/index.ts";
+import { AssignedWork } from "../../../src/daemon/lifecycle/assigned-work.ts";
+import { report } from "../../../src/daemon/lifecycle/node-calls.ts";
+import { RemoteBackend } from "../../../src/daemon/roles/remote-backend.ts";
+import { type KnownServer, ServerList } from "../../../src/daemon/roles/server-list.ts";
+import type { Platform } from "../../../src/lib/platform/index.ts";
+import { asNodeId } from "../../../src/lib/util/ids.ts";
+import { Scope } from "../../../src/lib/util/scope.ts";
 import type { NodeDescription } from "../../../src/model/index.ts";
-import { RemoteBackend } from "../../../src/node/remote-backend.ts";
-import { type KnownServer, ServerList } from "../../../src/node/server-list.ts";
-import type { Platform } from "../../../src/platform/index.ts";
-import { Rpc } from "../../../src/rpc/index.ts";
-import type { Driver, Facts, Registrations } from "../../../src/runner/ports.ts";
-import { Reporter } from "../../../src/runner/reporter.ts";
-import { Tasks } from "../../../src/runner/tasks.ts";
-import { AssignedWork } from "../../../src/swarm/assigned-work.ts";
-import { report } from "../../../src/swarm/node-calls.ts";
 import { insist } from "./insist.ts";
 
 export interface AgentOptions {

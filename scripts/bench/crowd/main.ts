@@ -1,13 +1,13 @@
 // The agents of a benchmark of scheduling, in a process of their own: gets commands from its parent, one at a time, and answers each.
 
-import { Scope } from "../../../src/base/scope.ts";
-import { clientTags } from "../../../src/gossip/consul/tags.ts";
-import { LAN } from "../../../src/gossip/core/timing.ts";
-import { Keyring } from "../../../src/gossip/keyring.ts";
-import { packedTags } from "../../../src/gossip/meta.ts";
-import { GossipMetrics } from "../../../src/gossip/metrics.ts";
-import { RateLog } from "../../../src/gossip/rate-log.ts";
-import { realPlatform } from "../../../src/platform/index.ts";
+import { clientTags } from "../../../src/cluster/gossip/consul/tags.ts";
+import { LAN } from "../../../src/cluster/gossip/core/timing.ts";
+import { Keyring } from "../../../src/cluster/gossip/keyring.ts";
+import { packedTags } from "../../../src/cluster/gossip/meta.ts";
+import { GossipMetrics } from "../../../src/cluster/gossip/metrics.ts";
+import { RateLog } from "../../../src/cluster/gossip/rate-log.ts";
+import { realPlatform } from "../../../src/lib/platform/index.ts";
+import { Scope } from "../../../src/lib/util/scope.ts";
 import { CrowdAgent } from "./agent.ts";
 import { CrowdPool } from "./pool.ts";
 

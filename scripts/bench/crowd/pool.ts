@@ -1,15 +1,15 @@
 import { once } from "node:events";
 import { connect } from "node:net";
-import { BroadcastQueue } from "../../../src/gossip/core/broadcasts.ts";
-import type { Address, DatagramMessage, IndirectPing, Ping, PushPull, PushPullNode, StreamMessage } from "../../../src/gossip/core/index.ts";
-import { expectedConfirmations, LAN } from "../../../src/gossip/core/timing.ts";
-import { addressOf, addressText } from "../../../src/gossip/ip.ts";
-import type { TransportParts } from "../../../src/gossip/streams.ts";
-import { Transport } from "../../../src/gossip/transport.ts";
-import { encodeStream } from "../../../src/gossip/wire/envelope.ts";
-import { encodeMessage } from "../../../src/gossip/wire/memberlist.ts";
-import { encodeSerf } from "../../../src/gossip/wire/serf.ts";
-import { parseAddress } from "../../../src/platform/index.ts";
+import { BroadcastQueue } from "../../../src/cluster/gossip/core/broadcasts.ts";
+import type { Address, DatagramMessage, IndirectPing, Ping, PushPull, PushPullNode, StreamMessage } from "../../../src/cluster/gossip/core/index.ts";
+import { expectedConfirmations, LAN } from "../../../src/cluster/gossip/core/timing.ts";
+import { addressOf, addressText } from "../../../src/cluster/gossip/ip.ts";
+import type { TransportParts } from "../../../src/cluster/gossip/streams.ts";
+import { Transport } from "../../../src/cluster/gossip/transport.ts";
+import { encodeStream } from "../../../src/cluster/gossip/wire/envelope.ts";
+import { encodeMessage } from "../../../src/cluster/gossip/wire/memberlist.ts";
+import { encodeSerf } from "../../../src/cluster/gossip/wire/serf.ts";
+import { parseAddress } from "../../../src/lib/platform/index.ts";
 import { insist } from "./insist.ts";
 
 const SERVER_PORT = 8301;

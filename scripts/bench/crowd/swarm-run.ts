@@ -3,7 +3,7 @@ import { appendFileSync, closeSync, mkdtempSync, openSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { messageOf } from "../../../src/base/errors.ts";
+import { messageOf } from "../../../src/lib/util/errors.ts";
 import { Cluster } from "../../../test/support/cluster.ts";
 import { removeFolder } from "../../../test/support/processes.ts";
 import type { ServerProcess } from "../../../test/support/server-process.ts";

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { FileError, fileError } from "../../base/file-error.ts";
+import { FileError, fileError } from "../../lib/util/file-error.ts";
 import { bashScript, fishScript, zshLines } from "./scripts.ts";
 
 interface Shell {

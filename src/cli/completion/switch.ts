@@ -1,5 +1,5 @@
 import { homedir } from "node:os";
-import { FileError } from "../../base/file-error.ts";
+import { FileError } from "../../lib/util/file-error.ts";
 import type { Terminal } from "../command.ts";
 import { installCompletion, uninstallCompletion } from "./install.ts";
 

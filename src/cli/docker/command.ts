@@ -1,5 +1,5 @@
-import { FileError } from "../../base/file-error.ts";
-import { Client, variable } from "../../client/index.ts";
+import { Client, variable } from "../../api/client/index.ts";
+import { FileError } from "../../lib/util/file-error.ts";
 import { CLIENT_FLAGS, clientOf } from "../api-flags.ts";
 import type { Terminal } from "../command.ts";
 import { withEscapedOutput } from "../escape.ts";

@@ -1,5 +1,5 @@
-import type { JsonObject } from "../../base/json.ts";
-import { pause } from "../../client/index.ts";
+import { pause } from "../../api/client/index.ts";
+import type { JsonObject } from "../../lib/util/json.ts";
 import type { Terminal } from "../command.ts";
 import { escapeLine } from "../escape.ts";
 import type { EngineApi } from "./engine-api.ts";
@@ -32,7 +32,7 @@ export async function awaitService(api: EngineApi, id: string, terminal: Termina
     told.set(what, text);
     terminal.print(escapeLine(`${what}: ${text}`));
   };
-  const { realClock } = await import("../../platform/index.ts"); // most commands never wait
+  const { realClock } = await import("../../lib/platform/index.ts"); // most commands never wait
   let since: number | undefined;
   for (;;) {
     const service = await api.object(`/services/${id}`);

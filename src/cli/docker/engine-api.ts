@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue, writeJson } from "../../base/json.ts";
-import { parseWholeJson } from "../../base/json-parse.ts";
-import { type Client, missingPermission } from "../../client/index.ts";
+import { type Client, missingPermission } from "../../api/client/index.ts";
+import { isJsonArray, isJsonObject, type JsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
+import { parseWholeJson } from "../../lib/util/json-parse.ts";
 
 /** Where the agent's HTTP API has it. */
 export const HTTP_ROOT = "/v1/engine";

@@ -1,6 +1,6 @@
-import { BadRequestError } from "../../base/errors.ts";
-import { FileError } from "../../base/file-error.ts";
-import type { JsonObject } from "../../base/json.ts";
+import { BadRequestError } from "../../lib/util/errors.ts";
+import { FileError } from "../../lib/util/file-error.ts";
+import type { JsonObject } from "../../lib/util/json.ts";
 import { readBytes } from "../input.ts";
 import type { DockerCommand } from "./command.ts";
 import { filtersIn, LIST_FLAGS, printList } from "./format.ts";
@@ -69,7 +69,7 @@ function listCommand(kind: "secret" | "config"): DockerCommand {
     least: 0,
     most: 0,
     async run(call) {
-      const { parseJsonTime, realClock } = await import("../../platform/index.ts");
+      const { parseJsonTime, realClock } = await import("../../lib/platform/index.ts");
       const now = realClock.wall();
       const rows = (await call.api.list(`/${kind}s`, { filters: filtersIn(call.flags) })).map((row) => ({
         ID: textIn(row, "ID"),

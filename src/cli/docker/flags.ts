@@ -1,5 +1,5 @@
-import { DurationError, parseDuration } from "../../base/duration.ts";
-import { goQuote } from "../../base/go-quote.ts";
+import { DurationError, parseDuration } from "../../lib/util/duration.ts";
+import { goQuote } from "../../lib/util/go-quote.ts";
 import { FlagError, type FlagSpec, type FlagValue, flagTruth, HelpRequest, type ParsedFlags } from "../flags.ts";
 
 /** A flag as the docker command line has them: with two dashes, and often with a letter of its own. */

@@ -1,9 +1,9 @@
-import { KvorumError } from "../../base/errors.ts";
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue, writeJson } from "../../base/json.ts";
-import { TemplateFault } from "../../base/template/fault.ts";
-import { fillTemplate } from "../../base/template/run.ts";
-import { parseTemplate } from "../../base/template/syntax.ts";
-import type { TemplateFunction, TemplateValue } from "../../base/template/values.ts";
+import { TemplateFault } from "../../lib/template/fault.ts";
+import { fillTemplate } from "../../lib/template/run.ts";
+import { parseTemplate } from "../../lib/template/syntax.ts";
+import type { TemplateFunction, TemplateValue } from "../../lib/template/values.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { isJsonArray, isJsonObject, type JsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
 import type { Flags } from "../flags.ts";
 import type { DockerCall } from "./command.ts";
 import type { Filters } from "./engine-api.ts";

@@ -14,7 +14,7 @@ export const service: Group = {
   usage: "service <subcommand> [options] [args]",
   help: `A service is a program that the cluster keeps running. Commands, options and output are those of the docker command line. For instance:
 
-    $ kvorum service create --name web --replicas 3 process node server.js
+    $ kvorum service create --name web --replicas 3 process node examples/hello-server.js
     $ kvorum service ps web`,
   commands: {
     create: leaf("Create a new service", async () => (await import("./service-create.ts")).serviceCreate),

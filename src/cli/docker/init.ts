@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { isConnectionRefused } from "../../client/index.ts";
+import { isConnectionRefused } from "../../api/client/index.ts";
 import type { DockerCall, DockerCommand } from "./command.ts";
 import { EngineApi, HTTP_ROOT, isRejection } from "./engine-api.ts";
 import { textIn } from "./json.ts";

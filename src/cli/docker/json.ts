@@ -1,4 +1,4 @@
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../base/json.ts";
+import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 
 /** What stands at a path of names, such as `Spec.Name`; `undefined` when it is not there. */
 export function at(value: JsonValue | undefined, path: string): JsonValue | undefined {

@@ -1,5 +1,5 @@
-import { BadRequestError } from "../../base/errors.ts";
-import type { JsonObject } from "../../base/json.ts";
+import { BadRequestError } from "../../lib/util/errors.ts";
+import type { JsonObject } from "../../lib/util/json.ts";
 import type { DockerCall, DockerCommand } from "./command.ts";
 import { filtersIn, LIST_FLAGS, printList } from "./format.ts";
 import { listIn, numberIn, objectIn, textIn } from "./json.ts";

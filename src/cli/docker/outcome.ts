@@ -1,4 +1,4 @@
-import type { JsonObject } from "../../base/json.ts";
+import type { JsonObject } from "../../lib/util/json.ts";
 import type { EngineApi } from "./engine-api.ts";
 import { at, objectIn, textIn } from "./json.ts";
 

@@ -1,4 +1,4 @@
-import type { JsonObject } from "../../base/json.ts";
+import type { JsonObject } from "../../lib/util/json.ts";
 import type { DockerCommand } from "./command.ts";
 import { filtersIn, LIST_FLAGS, printList, type Row } from "./format.ts";
 import { at, listIn, numberIn, objectIn, textIn } from "./json.ts";

@@ -1,4 +1,4 @@
-import { FrameReader } from "../../docker/index.ts";
+import { FrameReader } from "../../lib/docker-client/index.ts";
 import type { DockerCall, DockerCommand } from "./command.ts";
 import { EngineRefusal } from "./engine-api.ts";
 import { numberIn, objectIn, textIn } from "./json.ts";

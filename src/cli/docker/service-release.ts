@@ -1,4 +1,4 @@
-import { isJsonObject } from "../../base/json.ts";
+import { isJsonObject } from "../../lib/util/json.ts";
 import type { DockerCommand } from "./command.ts";
 import { listIn, textIn } from "./json.ts";
 

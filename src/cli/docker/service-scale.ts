@@ -1,4 +1,4 @@
-import { goQuote } from "../../base/go-quote.ts";
+import { goQuote } from "../../lib/util/go-quote.ts";
 import type { DockerCall, DockerCommand } from "./command.ts";
 import { awaitService } from "./converge.ts";
 import { EngineRefusal } from "./engine-api.ts";

@@ -1,6 +1,6 @@
-import { BadRequestError } from "../../base/errors.ts";
-import type { JsonObject, JsonValue } from "../../base/json.ts";
-import type { Environment } from "../../client/index.ts";
+import type { Environment } from "../../api/client/index.ts";
+import { BadRequestError } from "../../lib/util/errors.ts";
+import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
 import type { Flags } from "../flags.ts";
 import type { EngineApi } from "./engine-api.ts";
 import { invalid } from "./flags.ts";

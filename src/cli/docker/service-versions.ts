@@ -1,4 +1,4 @@
-import { isJsonObject, type JsonObject } from "../../base/json.ts";
+import { isJsonObject, type JsonObject } from "../../lib/util/json.ts";
 import type { DockerCommand } from "./command.ts";
 import { awaitService } from "./converge.ts";
 import { listIn, numberIn, textIn } from "./json.ts";
@@ -15,7 +15,7 @@ export const serviceVersions: DockerCommand = {
   most: 1,
   async run({ args: [name = ""], api, terminal }) {
     const versions = await api.list(`/services/${encodeURIComponent(name)}/versions`);
-    const { parseJsonTime, realClock } = await import("../../platform/index.ts");
+    const { parseJsonTime, realClock } = await import("../../lib/platform/index.ts");
     const now = realClock.wall();
     const rows = versions.map((version) => {
       const container = "Spec.TaskTemplate.ContainerSpec";

@@ -1,4 +1,4 @@
-import { BadRequestError } from "../../base/errors.ts";
+import { BadRequestError } from "../../lib/util/errors.ts";
 import type { DockerCall, DockerCommand } from "./command.ts";
 import type { DockerFlag } from "./flags.ts";
 import { WITH_REGISTRY_AUTH } from "./registry-auth.ts";

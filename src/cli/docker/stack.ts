@@ -1,4 +1,4 @@
-import type { JsonObject } from "../../base/json.ts";
+import type { JsonObject } from "../../lib/util/json.ts";
 import type { DockerCall, DockerCommand } from "./command.ts";
 import { EngineRefusal } from "./engine-api.ts";
 import { filtersIn, LIST_FLAGS, printList } from "./format.ts";

@@ -1,7 +1,7 @@
-import { formatDuration } from "../../base/duration.ts";
-import { BadRequestError } from "../../base/errors.ts";
-import type { JsonObject } from "../../base/json.ts";
-import { isConnectionRefused, pause, TransportError } from "../../client/index.ts";
+import { isConnectionRefused, pause, TransportError } from "../../api/client/index.ts";
+import { formatDuration } from "../../lib/util/duration.ts";
+import { BadRequestError } from "../../lib/util/errors.ts";
+import type { JsonObject } from "../../lib/util/json.ts";
 import type { Flags } from "../flags.ts";
 import { readStdinText, secretOf } from "../input.ts";
 import type { DockerCall, DockerCommand } from "./command.ts";

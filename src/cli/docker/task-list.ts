@@ -1,4 +1,4 @@
-import type { JsonObject } from "../../base/json.ts";
+import type { JsonObject } from "../../lib/util/json.ts";
 import type { DockerCall } from "./command.ts";
 import type { DockerFlag } from "./flags.ts";
 import { LIST_FLAGS, printList, type Row } from "./format.ts";
@@ -33,7 +33,7 @@ export async function printTasks(call: DockerCall, tasks: readonly JsonObject[],
     new Map(resolve ? (await api.list(path)).map((row) => [textIn(row, "ID"), textIn(row, name)]) : []);
   const services = await named("/services", "Spec.Name");
   const hosts = await named("/nodes", "Description.Hostname");
-  const { parseJsonTime, realClock } = await import("../../platform/index.ts");
+  const { parseJsonTime, realClock } = await import("../../lib/platform/index.ts");
   const now = realClock.wall();
   const nameOf = (task: JsonObject): string => {
     const service = textIn(task, "ServiceID");

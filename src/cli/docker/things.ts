@@ -1,4 +1,4 @@
-import { indentJson, type JsonObject, writeJson } from "../../base/json.ts";
+import { indentJson, type JsonObject, writeJson } from "../../lib/util/json.ts";
 import type { DockerCall, DockerCommand } from "./command.ts";
 import { EngineRefusal } from "./engine-api.ts";
 import type { DockerFlag } from "./flags.ts";

@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import type { JsonObject } from "../../base/json.ts";
+import type { JsonObject } from "../../lib/util/json.ts";
 import type { Terminal } from "../command.ts";
 import { isRejection } from "./engine-api.ts";
 

@@ -1,4 +1,4 @@
-import { isJsonObject, type JsonObject, type JsonValue } from "../../base/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { escapeLine } from "../escape.ts";
 import type { DockerCommand } from "./command.ts";
 import { listIn, numberIn, textIn } from "./json.ts";

@@ -1,4 +1,4 @@
-import { addressText, contains, parseSubnet, type Subnet, sizeOf } from "../../base/subnet.ts";
+import { addressText, contains, parseSubnet, type Subnet, sizeOf } from "../../lib/util/subnet.ts";
 import type { NetworkIpam } from "../../model/index.ts";
 
 /** The addresses of one subnet of a network. Each is given again only after all others were. */

@@ -1,4 +1,4 @@
-import { Heap, type HeapItem } from "../../base/heap.ts";
+import { Heap, type HeapItem } from "../../lib/util/heap.ts";
 
 interface Appointment extends HeapItem {
   readonly id: string;

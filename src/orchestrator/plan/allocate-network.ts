@@ -1,6 +1,6 @@
-import { addressText, contains, overlap, parseSubnet, type Subnet, sizeOf, subnetText } from "../../base/subnet.ts";
+import { addressText, contains, overlap, parseSubnet, type Subnet, sizeOf, subnetText } from "../../lib/util/subnet.ts";
 import { type ClusterRow, type NetworkIpam, type NetworkRow, OVERLAY_OPTIONS } from "../../model/index.ts";
-import type { SwarmView } from "../../state/index.ts";
+import type { SwarmView } from "../../server/state/index.ts";
 import { firstVxlanId } from "./limits.ts";
 import type { Networks } from "./networks.ts";
 

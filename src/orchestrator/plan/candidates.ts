@@ -1,4 +1,4 @@
-import { Heap, type HeapItem } from "../../base/heap.ts";
+import { Heap, type HeapItem } from "../../lib/util/heap.ts";
 import type { NodeRow, Placement } from "../../model/index.ts";
 import type { FailureHistory } from "./failure-history.ts";
 import type { Host } from "./node-loads.ts";

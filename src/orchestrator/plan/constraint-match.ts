@@ -1,4 +1,4 @@
-import { contains, parseSubnet } from "../../base/subnet.ts";
+import { contains, parseSubnet } from "../../lib/util/subnet.ts";
 import type { NodeRow } from "../../model/index.ts";
 import { type Constraint, parseConstraint } from "./constraint.ts";
 

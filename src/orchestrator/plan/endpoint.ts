@@ -1,4 +1,4 @@
-import { deepEqual } from "../../base/deep-equal.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
 import type { NetworkAttachmentConfig, PortConfig, ServiceEndpoint, ServiceRow, TaskNetwork, TaskRow, TaskSpec } from "../../model/index.ts";
 import type { Draft } from "./draft.ts";
 import { portKey } from "./ports.ts";

@@ -1,4 +1,4 @@
-import { deepEqual } from "../../base/deep-equal.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
 import type { NetworkRow } from "../../model/index.ts";
 import { AddressPool } from "./address-pool.ts";
 

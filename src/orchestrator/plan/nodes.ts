@@ -1,6 +1,6 @@
-import { DurationError, parseDurationMs } from "../../base/duration.ts";
+import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
 import type { NodeRow, SwarmChange, SwarmSpec } from "../../model/index.ts";
-import type { SwarmView } from "../../state/index.ts";
+import type { SwarmView } from "../../server/state/index.ts";
 import { withoutTimes } from "./draft.ts";
 import { RESTART_GRACE_LABEL } from "./labels.ts";
 import { DEFAULT_HEARTBEAT_MS, DEFAULT_RESTART_GRACE_MS, MISSED_HEARTBEATS } from "./limits.ts";

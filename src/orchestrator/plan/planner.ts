@@ -1,7 +1,7 @@
-import { differences } from "../../base/cow-diff.ts";
-import { CowTree } from "../../base/cow-tree.ts";
+import { differences } from "../../lib/util/cow-diff.ts";
+import { CowTree } from "../../lib/util/cow-tree.ts";
 import type { NetworkRow, NodeRow, ServiceRow, SwarmChange, TaskRow } from "../../model/index.ts";
-import type { SwarmView } from "../../state/index.ts";
+import type { SwarmView } from "../../server/state/index.ts";
 import { Agenda } from "./agenda.ts";
 import { allocateNetwork } from "./allocate-network.ts";
 import { Draft, type PlanContext, withoutTimes } from "./draft.ts";

@@ -1,5 +1,5 @@
 import type { RebalancePlan, TaskRow } from "../../model/index.ts";
-import type { SwarmView } from "../../state/index.ts";
+import type { SwarmView } from "../../server/state/index.ts";
 import { bestMove, fixedBecause } from "./balance.ts";
 import { maxPreviewedMoves } from "./limits.ts";
 import type { Host } from "./node-loads.ts";

@@ -1,4 +1,4 @@
-import { deepEqual } from "../../base/deep-equal.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
 import type { JobRun, ServiceRow, ServiceSpec, ServiceVersion, TaskRow, UpdateStatus } from "../../model/index.ts";
 import { CANARY_LABEL, UPDATE_DEADLINE_LABEL } from "./labels.ts";
 import { defaultMonitorMs, maxVersions } from "./limits.ts";

@@ -1,4 +1,4 @@
-import { DurationError, parseDuration } from "../../base/duration.ts";
+import { DurationError, parseDuration } from "../../lib/util/duration.ts";
 import type { ServiceRow, UpdateConfig } from "../../model/index.ts";
 import type { Draft } from "./draft.ts";
 import { CANARY_LABEL, UPDATE_DEADLINE_LABEL } from "./labels.ts";

@@ -1,7 +1,7 @@
-import { withRefusal } from "../../acl/index.ts";
-import { STABLE_SHAPE } from "../../base/stable-shape.ts";
+import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
+import { withRefusal } from "../../model/acl/index.ts";
 import type { MethodName, RequestOf, ResponseOf, TxnAnswer } from "../../model/index.ts";
-import type { Indexed, StateStore, WatchSet } from "../../state/index.ts";
+import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
 import { type Gate, need, type Requester, type ValueIn } from "./gate.ts";
 import { GATES } from "./gates.ts";
 import { type AccessSettings, Tokens } from "./tokens.ts";

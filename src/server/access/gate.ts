@@ -1,7 +1,7 @@
-import type { Authorizer } from "../../acl/index.ts";
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import type { Authorizer } from "../../model/acl/index.ts";
 import type { MethodName, RequestOf, ResponseOf } from "../../model/index.ts";
-import type { StateStore } from "../../state/index.ts";
+import type { StateStore } from "../state/index.ts";
 
 /** Whoever asks: what the token may do, and the state that some rules look at. */
 export interface Requester {

@@ -1,4 +1,4 @@
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import { type EngineRequest, LOGS_EVENT, type MethodName, type PreparedQuery, REMOTE_EXEC_EVENT, USER_EVENT_PREFIX } from "../../model/index.ts";
 import { deny, type Gate, need, type Requester } from "./gate.ts";
 import { checkDeregistration, checkRegistration } from "./registrations.ts";

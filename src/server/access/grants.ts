@@ -1,6 +1,6 @@
-import { legacyRulesAsPolicy } from "../../acl/index.ts";
+import { legacyRulesAsPolicy } from "../../model/acl/index.ts";
 import { type AclPolicyRow, type AclTokenRow, MANAGEMENT_POLICY_ID, type TokenGrants } from "../../model/index.ts";
-import type { StateStore } from "../../state/index.ts";
+import type { StateStore } from "../state/index.ts";
 
 /** Of whoever shows no token, before the leader has made the anonymous one. */
 export const NO_GRANTS: TokenGrants = { accessorId: "", isManagement: false, rules: [], services: [], nodes: [], expiresAt: undefined };

@@ -1,6 +1,6 @@
-import { ALLOW_ALL, type Authorizer, authorizerFor } from "../../acl/index.ts";
+import { ALLOW_ALL, type Authorizer, authorizerFor } from "../../model/acl/index.ts";
 import { type AclTokenRow, ANONYMOUS_SECRET } from "../../model/index.ts";
-import type { StateStore } from "../../state/index.ts";
+import type { StateStore } from "../state/index.ts";
 import { unknownToken } from "./gate.ts";
 import { grantsOf, NO_GRANTS } from "./grants.ts";
 

@@ -1,5 +1,5 @@
-import { unreachable } from "../../base/assert.ts";
-import { KvorumError } from "../../base/errors.ts";
+import { unreachable } from "../../lib/util/assert.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { CatalogVerb, Check, KvRead, KvWrite, ServiceInstance, TxnAnswer, TxnError, TxnOp, TxnResult } from "../../model/index.ts";
 import { need, type Requester } from "./gate.ts";
 import { checkDeregistration } from "./registrations.ts";

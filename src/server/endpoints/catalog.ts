@@ -1,4 +1,4 @@
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import { type RequestOf, type ResponseOf, translateCutoffs } from "../../model/index.ts";
 import { done, propose, type ServerContext } from "../context.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";

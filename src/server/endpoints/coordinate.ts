@@ -1,5 +1,5 @@
-import { KvorumError } from "../../base/errors.ts";
-import { isUsableCoordinate } from "../../base/network-coordinate.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { isUsableCoordinate } from "../../lib/util/network-coordinate.ts";
 import type { RequestOf } from "../../model/index.ts";
 import type { CoordinateBatch } from "../leader/coordinate-batch.ts";
 

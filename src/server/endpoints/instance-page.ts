@@ -1,4 +1,4 @@
-import { BadRequestError } from "../../base/errors.ts";
+import { BadRequestError } from "../../lib/util/errors.ts";
 import type { CheckedInstance, InstancePage, InstanceQuery, RequestOf } from "../../model/index.ts";
 
 /** Stands between the parts of a place in the order; sorts before all that names contain. */

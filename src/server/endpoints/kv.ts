@@ -1,5 +1,5 @@
-import { type ByteString, byteStringToUtf8 } from "../../base/byte-string.ts";
-import { KvorumError } from "../../base/errors.ts";
+import { type ByteString, byteStringToUtf8 } from "../../lib/util/byte-string.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { KvEntry, KvWrite, RequestOf, TxnAnswer, TxnError, TxnOp } from "../../model/index.ts";
 import { done, propose, type ServerContext } from "../context.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";

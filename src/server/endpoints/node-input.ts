@@ -1,4 +1,4 @@
-import { BadRequestError } from "../../base/errors.ts";
+import { BadRequestError } from "../../lib/util/errors.ts";
 import type { Admission, NodeReport } from "../../model/index.ts";
 
 // A node's address and tunnel key end up in the WireGuard configuration of its peers.

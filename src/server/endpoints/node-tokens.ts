@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { AclChange, Admitted, NodeAccess, NodeRow, RequestOf } from "../../model/index.ts";
-import type { Indexed, StateStore, WatchSet } from "../../state/index.ts";
 import type { ServerContext } from "../context.ts";
+import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
 import { newIds } from "./acl/tokens.ts";
 import { writeAcl } from "./acl/write.ts";
 

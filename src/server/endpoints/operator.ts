@@ -1,8 +1,8 @@
-import { formatDurationMs } from "../../base/duration.ts";
-import { KvorumError } from "../../base/errors.ts";
-import { asNodeId } from "../../base/ids.ts";
+import type { ServerEntry } from "../../cluster/raft/index.ts";
+import { formatDurationMs } from "../../lib/util/duration.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { asNodeId } from "../../lib/util/ids.ts";
 import type { RaftConfigurationInfo, RequestOf, ServerStats } from "../../model/index.ts";
-import type { ServerEntry } from "../../raft/index.ts";
 import { done, propose, type ServerContext } from "../context.ts";
 import { serverStats } from "./status.ts";
 

@@ -1,11 +1,11 @@
-import { passBugs } from "../../base/assert.ts";
-import { messageOf } from "../../base/errors.ts";
+import { passBugs } from "../../lib/util/assert.ts";
+import { messageOf } from "../../lib/util/errors.ts";
 import type { CheckedInstance, QueryExecution, QueryFound, QueryResolved, ReadMeta, RequestOf } from "../../model/index.ts";
-import { WatchSet } from "../../state/index.ts";
 import type { OnCancel } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
 import type { DatacentersPort } from "../ports.ts";
 import type { Reads } from "../reads.ts";
+import { WatchSet } from "../state/index.ts";
 import { inOrder } from "./query-near.ts";
 import { resolveQuery } from "./query-resolve.ts";
 

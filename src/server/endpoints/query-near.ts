@@ -1,7 +1,7 @@
+import type { Random } from "../../lib/platform/index.ts";
 import type { CheckedInstance, PreparedQuery, QuerySource } from "../../model/index.ts";
-import type { Random } from "../../platform/index.ts";
-import type { StateStore } from "../../state/index.ts";
 import { sortedByDistance } from "../near.ts";
+import type { StateStore } from "../state/index.ts";
 
 /** How far from the front the node that was asked from is looked for: distance puts it there, or it has no coordinate. Consul's number. */
 const FRONT = 10;

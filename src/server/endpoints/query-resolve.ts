@@ -1,6 +1,6 @@
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { CheckedInstance, PreparedQuery, QueryFound, QueryResolved, RequestOf } from "../../model/index.ts";
-import type { Indexed, StateStore, WatchSet } from "../../state/index.ts";
+import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
 import { fillIn } from "./query-template.ts";
 
 /** A query by id or name, and what it finds here. Consul answers index 1: executions do not wait. Throws `not-found`. */

@@ -1,7 +1,7 @@
-import { DurationError, parseDuration } from "../../base/duration.ts";
-import { KvorumError } from "../../base/errors.ts";
+import { DurationError, parseDuration } from "../../lib/util/duration.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { PreparedQuery } from "../../model/index.ts";
-import { uuidFault } from "../../state/index.ts";
+import { uuidFault } from "../state/index.ts";
 
 type Given = Omit<PreparedQuery, "createIndex" | "modifyIndex">;
 

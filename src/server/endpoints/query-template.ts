@@ -1,5 +1,5 @@
-import { KvorumError } from "../../base/errors.ts";
-import { LinearPattern } from "../../base/linear-pattern.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { LinearPattern } from "../../lib/util/linear-pattern.ts";
 import type { PreparedQuery } from "../../model/index.ts";
 import { maxTemplateName } from "../limits.ts";
 import { evaluate, type TemplateVariables, textOf } from "../templates/evaluate.ts";

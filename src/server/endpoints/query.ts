@@ -1,4 +1,4 @@
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { RequestOf } from "../../model/index.ts";
 import { done, propose, type ServerContext } from "../context.ts";
 import { newUuid } from "../uuid.ts";

@@ -1,4 +1,4 @@
-import { passBugs } from "../../base/assert.ts";
+import { passBugs } from "../../lib/util/assert.ts";
 import type { EntryTrace, RaftServerState, RequestOf, ServerStats } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { maxTraceWaitMs } from "../limits.ts";

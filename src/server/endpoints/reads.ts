@@ -13,9 +13,9 @@ import {
   type TxnOp,
   trustedAuthorities,
 } from "../../model/index.ts";
-import type { Indexed, StateStore, VisibleRange, WatchSet } from "../../state/index.ts";
 import type { Requester } from "../access/gate.ts";
 import { sortedByDistance } from "../near.ts";
+import type { Indexed, StateStore, VisibleRange, WatchSet } from "../state/index.ts";
 import { readAcl, readOwnToken } from "./acl/read.ts";
 import { readGrants } from "./acl/resolve.ts";
 import { joinVersion } from "./node-tokens.ts";

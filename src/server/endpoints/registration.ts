@@ -1,5 +1,5 @@
-import { KvorumError } from "../../base/errors.ts";
-import type { JsonObject } from "../../base/json.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import type { JsonObject } from "../../lib/util/json.ts";
 import {
   type Check,
   instanceFault,

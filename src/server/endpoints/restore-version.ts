@@ -1,6 +1,6 @@
-import type { Archive } from "../../archive/index.ts";
-import { inspectSnapshot, LOG_VERSION, upgradeRequiredError } from "../../state/index.ts";
 import type { ServerContext } from "../context.ts";
+import type { Archive } from "../snapshot-archive/index.ts";
+import { inspectSnapshot, LOG_VERSION, upgradeRequiredError } from "../state/index.ts";
 
 /** Throws `unavailable` if a server of the cluster is too old to load the archive. */
 export async function checkRestorable({ logVersions }: ServerContext, archive: Archive): Promise<void> {

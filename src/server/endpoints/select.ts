@@ -1,4 +1,4 @@
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import {
   checkedInstanceRow,
   checkRow,
@@ -9,7 +9,7 @@ import {
   nodeWithAllRow,
   serviceNodeRow,
   serviceRow,
-} from "../../filter/index.ts";
+} from "../../model/filter/index.ts";
 import type { ReadOptions, RequestOf } from "../../model/index.ts";
 import { pageOf } from "./instance-page.ts";
 import type { ReadMethodName, ValueOf } from "./reads.ts";

@@ -1,5 +1,5 @@
-import { DurationError, formatDurationMs, parseDuration } from "../../base/duration.ts";
-import { KvorumError } from "../../base/errors.ts";
+import { DurationError, formatDurationMs, parseDuration } from "../../lib/util/duration.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { RequestOf, Session, SessionBehavior } from "../../model/index.ts";
 import { done, propose, type ServerContext } from "../context.ts";
 import type { SessionTimers } from "../leader/session-ttl.ts";

@@ -1,15 +1,15 @@
-import { readArchive, refuseForeignState, writeArchive } from "../../archive/index.ts";
-import { passBugs } from "../../base/assert.ts";
-import { ByteCollector } from "../../base/byte-collector.ts";
-import { KvorumError, messageOf } from "../../base/errors.ts";
-import { asIndex, asTerm } from "../../base/ids.ts";
+import type { Clock } from "../../lib/platform/index.ts";
+import { passBugs } from "../../lib/util/assert.ts";
+import { ByteCollector } from "../../lib/util/byte-collector.ts";
+import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { asIndex, asTerm } from "../../lib/util/ids.ts";
 import type { Streams } from "../../model/index.ts";
-import type { Clock } from "../../platform/index.ts";
-import { KEEP_MEMBERSHIP_VERSION, type StateSnapshot } from "../../state/index.ts";
 import { done, propose, type ServerContext } from "../context.ts";
 import type { Duties } from "../leader/duties.ts";
 import { restoreAhead, restorePieceBytes } from "../limits.ts";
 import type { Reads } from "../reads.ts";
+import { readArchive, refuseForeignState, writeArchive } from "../snapshot-archive/index.ts";
+import { KEEP_MEMBERSHIP_VERSION, type StateSnapshot } from "../state/index.ts";
 import { newUuid } from "../uuid.ts";
 import { checkRestorable } from "./restore-version.ts";
 

@@ -1,6 +1,6 @@
 import type { ServerStats } from "../../model/index.ts";
-import { LOG_VERSION } from "../../state/index.ts";
 import type { ServerContext } from "../context.ts";
+import { LOG_VERSION } from "../state/index.ts";
 
 /** `ip:port` of the leader; empty when none is known. Consul api-docs, status. */
 export function statusLeader(context: ServerContext): string {

@@ -1,6 +1,5 @@
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { MethodName, MethodsBy, RequestOf, ResponseOf } from "../../model/index.ts";
-import { upgradeRequiredError } from "../../state/index.ts";
 import type { ServerContext } from "../context.ts";
 import { readJournal } from "../journal.ts";
 import type { AclReplicator } from "../leader/acl-replication.ts";
@@ -9,6 +8,7 @@ import type { CoordinateBatch } from "../leader/coordinate-batch.ts";
 import type { Duties } from "../leader/duties.ts";
 import type { SessionTimers } from "../leader/session-ttl.ts";
 import type { OrchestratorPort } from "../orchestrator-port.ts";
+import { upgradeRequiredError } from "../state/index.ts";
 import { bootstrap } from "./acl/bootstrap.ts";
 import { introduce } from "./acl/introduce.ts";
 import { login, logout } from "./acl/login.ts";

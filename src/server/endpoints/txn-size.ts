@@ -1,7 +1,7 @@
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { KvEntry, TxnOp } from "../../model/index.ts";
-import type { StateStore } from "../../state/index.ts";
 import { MAX_TXN_READ_BYTES } from "../limits.ts";
+import type { StateStore } from "../state/index.ts";
 
 /** Approximate size of one result in the response, excluding its key and value. */
 const RESULT_OVERHEAD_BYTES = 128;

@@ -1,8 +1,8 @@
-import { passBugs } from "../../base/assert.ts";
-import { messageOf } from "../../base/errors.ts";
-import type { Scope } from "../../base/scope.ts";
+import { pause } from "../../lib/platform/index.ts";
+import { passBugs } from "../../lib/util/assert.ts";
+import { messageOf } from "../../lib/util/errors.ts";
+import type { Scope } from "../../lib/util/scope.ts";
 import { type AclChange, ANONYMOUS_SECRET, ANONYMOUS_TOKEN_ID, MANAGEMENT_POLICY_ID } from "../../model/index.ts";
-import { pause } from "../../platform/index.ts";
 import type { ServerContext } from "../context.ts";
 import { managementToken } from "../endpoints/acl/bootstrap.ts";
 import { newIds } from "../endpoints/acl/tokens.ts";

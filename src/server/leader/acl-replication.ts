@@ -1,9 +1,9 @@
-import { deepEqual } from "../../base/deep-equal.ts";
-import { KvorumError, messageOf } from "../../base/errors.ts";
-import { asPromise } from "../../base/later.ts";
-import type { Scope } from "../../base/scope.ts";
+import { pause } from "../../lib/platform/index.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { asPromise } from "../../lib/util/later.ts";
+import type { Scope } from "../../lib/util/scope.ts";
 import type { AclChange, AclReplication, AclRows, Backend } from "../../model/index.ts";
-import { pause } from "../../platform/index.ts";
 import type { ServerContext } from "../context.ts";
 import { writeAcl } from "../endpoints/acl/write.ts";
 import { aclReplicationPauseMs, aclReplicationRetryMs } from "../limits.ts";

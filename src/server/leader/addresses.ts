@@ -1,6 +1,6 @@
-import { messageOf } from "../../base/errors.ts";
-import type { Scope } from "../../base/scope.ts";
-import { Recurring, untilAligned } from "../../platform/index.ts";
+import { Recurring, untilAligned } from "../../lib/platform/index.ts";
+import { messageOf } from "../../lib/util/errors.ts";
+import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
 import { addressCheckMs } from "../limits.ts";
 

@@ -1,4 +1,4 @@
-import { KvorumError } from "../../base/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { ServerContext } from "../context.ts";
 import { refuseStranger } from "../endpoints/operator.ts";
 import type { Member } from "../ports.ts";

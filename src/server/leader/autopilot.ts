@@ -1,9 +1,9 @@
-import { passBugs } from "../../base/assert.ts";
-import { messageOf } from "../../base/errors.ts";
-import type { NodeId } from "../../base/ids.ts";
-import type { Scope } from "../../base/scope.ts";
+import { Recurring } from "../../lib/platform/index.ts";
+import { passBugs } from "../../lib/util/assert.ts";
+import { messageOf } from "../../lib/util/errors.ts";
+import type { NodeId } from "../../lib/util/ids.ts";
+import type { Scope } from "../../lib/util/scope.ts";
 import type { AutopilotConfig, OperatorHealth, ServerHealth, ServerStats } from "../../model/index.ts";
-import { Recurring } from "../../platform/index.ts";
 import { done, propose, type ServerContext } from "../context.ts";
 import { serverStats } from "../endpoints/status.ts";
 import { healthIntervalMs, pooledDeadAfterMs } from "../limits.ts";

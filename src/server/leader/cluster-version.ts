@@ -1,11 +1,11 @@
-import { passBugs } from "../../base/assert.ts";
-import { messageOf } from "../../base/errors.ts";
-import type { Scope } from "../../base/scope.ts";
-import { pause } from "../../platform/index.ts";
-import type { ServerEntry } from "../../raft/index.ts";
-import { encodeCommand, FIRST_RECORDED_VERSION, LOG_VERSION } from "../../state/index.ts";
+import type { ServerEntry } from "../../cluster/raft/index.ts";
+import { pause } from "../../lib/platform/index.ts";
+import { passBugs } from "../../lib/util/assert.ts";
+import { messageOf } from "../../lib/util/errors.ts";
+import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
 import { VERSION_NEGOTIATION_MS, VERSION_POLL_MS } from "../limits.ts";
+import { encodeCommand, FIRST_RECORDED_VERSION, LOG_VERSION } from "../state/index.ts";
 import type { Duty } from "./duties.ts";
 
 /** Polls the servers in the background, and raises the cluster version once all are upgraded. */

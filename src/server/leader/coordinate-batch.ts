@@ -1,8 +1,8 @@
-import { inBackground } from "../../base/background.ts";
-import { messageOf } from "../../base/errors.ts";
-import type { Scope } from "../../base/scope.ts";
+import type { Deadline } from "../../cluster/rpc/index.ts";
+import { inBackground } from "../../lib/util/background.ts";
+import { messageOf } from "../../lib/util/errors.ts";
+import type { Scope } from "../../lib/util/scope.ts";
 import type { NodeCoordinate } from "../../model/index.ts";
-import type { Deadline } from "../../rpc/index.ts";
 import { propose, type ServerContext } from "../context.ts";
 import { coordinateBatch, coordinatePeriodMs, maxCoordinates } from "../limits.ts";
 

@@ -1,7 +1,7 @@
-import { passBugs } from "../../base/assert.ts";
-import { messageOf } from "../../base/errors.ts";
-import { Scope } from "../../base/scope.ts";
-import { pause } from "../../platform/index.ts";
+import { pause } from "../../lib/platform/index.ts";
+import { passBugs } from "../../lib/util/assert.ts";
+import { messageOf } from "../../lib/util/errors.ts";
+import { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
 import { dutiesRetryMs, VERSION_NEGOTIATION_MS } from "../limits.ts";
 

@@ -1,10 +1,10 @@
-import { unreachable } from "../../base/assert.ts";
-import { inBackground } from "../../base/background.ts";
-import { messageOf } from "../../base/errors.ts";
-import type { Scope } from "../../base/scope.ts";
-import { isSameUuid } from "../../base/uuid.ts";
+import { parseAddress, pause, Recurring, untilAligned } from "../../lib/platform/index.ts";
+import { unreachable } from "../../lib/util/assert.ts";
+import { inBackground } from "../../lib/util/background.ts";
+import { messageOf } from "../../lib/util/errors.ts";
+import type { Scope } from "../../lib/util/scope.ts";
+import { isSameUuid } from "../../lib/util/uuid.ts";
 import type { CatalogNode, Check, Registration, ServiceInstance } from "../../model/index.ts";
-import { parseAddress, pause, Recurring, untilAligned } from "../../platform/index.ts";
 import { done, propose, type ServerContext } from "../context.ts";
 import { memberCheckMs, reconciledAtOnce, reconcileIntervalMs, reconcileRest } from "../limits.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";

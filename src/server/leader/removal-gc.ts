@@ -1,6 +1,6 @@
-import { messageOf } from "../../base/errors.ts";
-import type { Scope } from "../../base/scope.ts";
-import { Recurring } from "../../platform/index.ts";
+import { Recurring } from "../../lib/platform/index.ts";
+import { messageOf } from "../../lib/util/errors.ts";
+import type { Scope } from "../../lib/util/scope.ts";
 import { propose, type ServerContext } from "../context.ts";
 import { removalLookMs, removalTtlMs } from "../limits.ts";
 

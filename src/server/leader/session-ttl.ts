@@ -1,9 +1,9 @@
-import { parseDurationMs } from "../../base/duration.ts";
-import { messageOf } from "../../base/errors.ts";
-import type { Scope } from "../../base/scope.ts";
+import type { Deadline, Deadlines } from "../../cluster/rpc/index.ts";
+import { LostTime } from "../../lib/platform/index.ts";
+import { parseDurationMs } from "../../lib/util/duration.ts";
+import { messageOf } from "../../lib/util/errors.ts";
+import type { Scope } from "../../lib/util/scope.ts";
 import type { Session } from "../../model/index.ts";
-import { LostTime } from "../../platform/index.ts";
-import type { Deadline, Deadlines } from "../../rpc/index.ts";
 import { propose, type ServerContext } from "../context.ts";
 import { invalidateRetryMs, maxInvalidateAttempts, ttlMultiplier } from "../limits.ts";
 

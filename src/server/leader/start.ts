@@ -1,11 +1,11 @@
-import { unreachable } from "../../base/assert.ts";
-import type { Scope } from "../../base/scope.ts";
-import type { StateEvent } from "../../state/index.ts";
+import { unreachable } from "../../lib/util/assert.ts";
+import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
 import { endAbandonedRestore } from "../endpoints/snapshot.ts";
 import type { LeaderParts } from "../endpoints/table.ts";
 import { orchestratorContext } from "../orchestrator.ts";
 import type { ServerOptions } from "../ports.ts";
+import type { StateEvent } from "../state/index.ts";
 import { keepAccess } from "./access.ts";
 import { AclReplicator } from "./acl-replication.ts";
 import { Addresses } from "./addresses.ts";

@@ -1,4 +1,4 @@
-import { unreachable } from "../../base/assert.ts";
+import { unreachable } from "../../lib/util/assert.ts";
 import { MAX_QUERY_FIELD_LENGTH } from "../limits.ts";
 import { EvaluationFault, type Expression, type Operator, type Place, type Term, type Value } from "./expression.ts";
 import { formatFloat, parseFloat64, parseInt64 } from "./go-numbers.ts";

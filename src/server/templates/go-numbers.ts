@@ -1,5 +1,5 @@
-import { numberOfDigits } from "../../base/digits.ts";
-import { goQuote } from "../../base/go-quote.ts";
+import { numberOfDigits } from "../../lib/util/digits.ts";
+import { goQuote } from "../../lib/util/go-quote.ts";
 
 /** A number, or why the text is none, in the words of Go's `strconv`; `found` is 0 then. */
 export interface Parsed<T> {

@@ -1,4 +1,4 @@
-import { numberOfDigits } from "../../base/digits.ts";
+import { numberOfDigits } from "../../lib/util/digits.ts";
 import { maxTemplateDepth } from "../limits.ts";
 import { EvaluationFault, type Expression, FormatFault, type Operator, type Place, type Term } from "./expression.ts";
 

@@ -46,7 +46,7 @@ export function Deployments() {
         empty={
           <>
             <p>{t("noDeployments")}</p>
-            <pre>kvorum service create --name web --replicas 3 process node server.js</pre>
+            <pre>kvorum service create --name web --replicas 3 process node examples/hello-server.js</pre>
           </>
         }
         row={({ Name, Status, Program, Running, Wanted, Update }) => (

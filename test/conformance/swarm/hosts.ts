@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { Host } from "../../docker/host.ts";
+import { Host } from "../../e2e/docker/host.ts";
 import { missingForNetworks, Network } from "../../support/network.ts";
 import { removeFolder, scratchFolder } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { release } from "node:os";
 import { dirname, join } from "node:path";
-import type { Host } from "../../docker/host.ts";
+import type { Host } from "../../e2e/docker/host.ts";
 import { sleep } from "../../support/until.ts";
 import type { Failure } from "../replay/http.ts";
 import { escapeRegExp, isObject, type JsonObject, tryParseJson } from "../replay/json.ts";

@@ -1,6 +1,6 @@
-import type { Index, NodeId, Term } from "../../../src/base/ids.ts";
-import type { Configuration, Entry, HardState } from "../../../src/raft/core/types.ts";
-import type { LogWrite, StoredRaft } from "../../../src/raft/index.ts";
+import type { Configuration, Entry, HardState } from "../../../src/cluster/raft/core/types.ts";
+import type { LogWrite, StoredRaft } from "../../../src/cluster/raft/index.ts";
+import type { Index, NodeId, Term } from "../../../src/lib/util/ids.ts";
 import type { SimProcess } from "../engine/process.ts";
 import { hashBytes, hashText } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";

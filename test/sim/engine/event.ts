@@ -1,4 +1,4 @@
-import type { HeapItem } from "../../../src/base/heap.ts";
+import type { HeapItem } from "../../../src/lib/util/heap.ts";
 
 /** What kind of thing happens, as a Node.js turn looks at them: timers, then sockets and disk, then `soon`. */
 export type EventKind = "timer" | "io" | "soon" | "world";

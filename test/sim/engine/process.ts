@@ -1,4 +1,4 @@
-import type { Clock, MonotonicMs, UnixMs } from "../../../src/platform/index.ts";
+import type { Clock, MonotonicMs, UnixMs } from "../../../src/lib/platform/index.ts";
 import type { EventOwner, SimEvent } from "./event.ts";
 import type { Scheduler } from "./scheduler.ts";
 

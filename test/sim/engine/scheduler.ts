@@ -1,5 +1,5 @@
-import { messageOf } from "../../../src/base/errors.ts";
-import { Heap } from "../../../src/base/heap.ts";
+import { messageOf } from "../../../src/lib/util/errors.ts";
+import { Heap } from "../../../src/lib/util/heap.ts";
 import { type EventKind, type EventOwner, earlier, type SimEvent } from "./event.ts";
 import { hashText } from "./random.ts";
 

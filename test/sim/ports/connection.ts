@@ -1,4 +1,4 @@
-import type { Connection, ConnectionHandlers } from "../../../src/platform/index.ts";
+import type { Connection, ConnectionHandlers } from "../../../src/lib/platform/index.ts";
 import type { SimProcess } from "../engine/process.ts";
 import { hashBytes } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";

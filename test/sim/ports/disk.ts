@@ -1,4 +1,4 @@
-import { KvorumError } from "../../../src/base/errors.ts";
+import { KvorumError } from "../../../src/lib/util/errors.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { Weather } from "../weather.ts";

@@ -1,5 +1,5 @@
-import { KvorumError } from "../../../src/base/errors.ts";
-import type { Files, FileWriter } from "../../../src/platform/index.ts";
+import type { Files, FileWriter } from "../../../src/lib/platform/index.ts";
+import { KvorumError } from "../../../src/lib/util/errors.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { SimDisk } from "./disk.ts";
 

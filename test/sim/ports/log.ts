@@ -1,4 +1,4 @@
-import type { LogFields, Logger, LogHub, LogLevel, Metrics } from "../../../src/platform/index.ts";
+import type { LogFields, Logger, LogHub, LogLevel, Metrics } from "../../../src/lib/platform/index.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Connection, Network } from "../../../src/platform/index.ts";
+import type { Connection, Network } from "../../../src/lib/platform/index.ts";
 import { SimProcess } from "../engine/process.ts";
 import { SimRandom } from "../engine/random.ts";
 import { Scheduler } from "../engine/scheduler.ts";

@@ -1,6 +1,6 @@
-import { KvorumError } from "../../../src/base/errors.ts";
-import type { Connection, ConnectionHandlers, DatagramHandlers, DatagramSocket, Listener, Network } from "../../../src/platform/index.ts";
-import { ConnectError } from "../../../src/platform/index.ts";
+import type { Connection, ConnectionHandlers, DatagramHandlers, DatagramSocket, Listener, Network } from "../../../src/lib/platform/index.ts";
+import { ConnectError } from "../../../src/lib/platform/index.ts";
+import { KvorumError } from "../../../src/lib/util/errors.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 import { SimConnection } from "./connection.ts";

@@ -1,5 +1,5 @@
-import { asIndex, asTerm, type Index } from "../../../src/base/ids.ts";
-import type { Entry, HardState, SnapshotMeta } from "../../../src/raft/core/types.ts";
+import type { Entry, HardState, SnapshotMeta } from "../../../src/cluster/raft/core/types.ts";
+import { asIndex, asTerm, type Index } from "../../../src/lib/util/ids.ts";
 
 export interface StoredSnapshot {
   readonly meta: SnapshotMeta;

@@ -1,7 +1,7 @@
-import { assert } from "../../../src/base/assert.ts";
-import { asIndex, type Index } from "../../../src/base/ids.ts";
-import type { Entry } from "../../../src/raft/core/types.ts";
-import type { LogWrite, RaftLog, RaftStorage, StoredRaft } from "../../../src/raft/index.ts";
+import type { Entry } from "../../../src/cluster/raft/core/types.ts";
+import type { LogWrite, RaftLog, RaftStorage, StoredRaft } from "../../../src/cluster/raft/index.ts";
+import { assert } from "../../../src/lib/util/assert.ts";
+import { asIndex, type Index } from "../../../src/lib/util/ids.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { SimDisk } from "./disk.ts";
 import type { RaftImage } from "./raft-image.ts";

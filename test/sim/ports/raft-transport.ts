@@ -1,5 +1,5 @@
-import type { NodeId } from "../../../src/base/ids.ts";
-import type { RaftTransport } from "../../../src/raft/index.ts";
+import type { RaftTransport } from "../../../src/cluster/raft/index.ts";
+import type { NodeId } from "../../../src/lib/util/ids.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 import type { Links } from "./links.ts";

@@ -1,6 +1,6 @@
-import { KvorumError } from "../../../src/base/errors.ts";
-import type { SnapshotMeta } from "../../../src/raft/core/types.ts";
-import type { SnapshotSink, SnapshotSource, SnapshotStore } from "../../../src/raft/index.ts";
+import type { SnapshotMeta } from "../../../src/cluster/raft/core/types.ts";
+import type { SnapshotSink, SnapshotSource, SnapshotStore } from "../../../src/cluster/raft/index.ts";
+import { KvorumError } from "../../../src/lib/util/errors.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { SimDisk } from "./disk.ts";
 import type { RaftImage, StoredSnapshot } from "./raft-image.ts";

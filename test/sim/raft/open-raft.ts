@@ -1,5 +1,5 @@
-import type { NodeId } from "../../../src/base/ids.ts";
-import { type RaftNode, type RaftStorage, type RaftTransport, type StateMachine, startRaft } from "../../../src/raft/index.ts";
+import { type RaftNode, type RaftStorage, type RaftTransport, type StateMachine, startRaft } from "../../../src/cluster/raft/index.ts";
+import type { NodeId } from "../../../src/lib/util/ids.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";

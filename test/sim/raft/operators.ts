@@ -1,4 +1,4 @@
-import type { RaftNode } from "../../../src/raft/index.ts";
+import type { RaftNode } from "../../../src/cluster/raft/index.ts";
 import { ask } from "../ask.ts";
 import type { Outcome } from "../checkers/history.ts";
 import type { SimRandom } from "../engine/random.ts";

@@ -1,6 +1,6 @@
-import { KvorumError } from "../../../src/base/errors.ts";
-import { asNodeId, type NodeId } from "../../../src/base/ids.ts";
-import type { RaftNode, RaftStorage, StateMachine } from "../../../src/raft/index.ts";
+import type { RaftNode, RaftStorage, StateMachine } from "../../../src/cluster/raft/index.ts";
+import { KvorumError } from "../../../src/lib/util/errors.ts";
+import { asNodeId, type NodeId } from "../../../src/lib/util/ids.ts";
 import type { RaftRules } from "../checkers/raft-rules.ts";
 import { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";

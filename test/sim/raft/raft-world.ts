@@ -1,4 +1,4 @@
-import type { NodeId } from "../../../src/base/ids.ts";
+import type { NodeId } from "../../../src/lib/util/ids.ts";
 import { RaftRules } from "../checkers/raft-rules.ts";
 import { describeStandings, isConverged, type Standing } from "../convergence.ts";
 import { SimRandom } from "../engine/random.ts";

@@ -1,5 +1,5 @@
-import { assert } from "../../../src/base/assert.ts";
-import { KvorumError } from "../../../src/base/errors.ts";
+import { assert } from "../../../src/lib/util/assert.ts";
+import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { type Answer, ask } from "../ask.ts";
 import { History, type Operation } from "../checkers/history.ts";
 import type { Value } from "../checkers/register.ts";

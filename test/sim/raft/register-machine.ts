@@ -1,6 +1,6 @@
-import type { Index } from "../../../src/base/ids.ts";
-import type { SnapshotMeta } from "../../../src/raft/core/types.ts";
-import type { StateMachine, StateSnapshot } from "../../../src/raft/index.ts";
+import type { SnapshotMeta } from "../../../src/cluster/raft/core/types.ts";
+import type { StateMachine, StateSnapshot } from "../../../src/cluster/raft/index.ts";
+import type { Index } from "../../../src/lib/util/ids.ts";
 import type { Value } from "../checkers/register.ts";
 import { hashBytes } from "../engine/random.ts";
 

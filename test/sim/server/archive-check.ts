@@ -1,4 +1,4 @@
-import { byteStringToUtf8, EMPTY_BYTES } from "../../../src/base/byte-string.ts";
+import { byteStringToUtf8, EMPTY_BYTES } from "../../../src/lib/util/byte-string.ts";
 import type { Backend } from "../../../src/model/index.ts";
 import { type Answer, ask } from "../ask.ts";
 import type { Scheduler } from "../engine/scheduler.ts";

@@ -1,5 +1,5 @@
-import type { Index } from "../../../src/base/ids.ts";
-import type { StateMachine } from "../../../src/raft/index.ts";
+import type { StateMachine } from "../../../src/cluster/raft/index.ts";
+import type { Index } from "../../../src/lib/util/ids.ts";
 import type { RaftRules } from "../checkers/raft-rules.ts";
 import type { SimProcess } from "../engine/process.ts";
 import { hashBytes, hashText } from "../engine/random.ts";

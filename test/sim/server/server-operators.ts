@@ -1,5 +1,5 @@
-import { KvorumError } from "../../../src/base/errors.ts";
-import { asPromise, type Soon } from "../../../src/base/later.ts";
+import { KvorumError } from "../../../src/lib/util/errors.ts";
+import { asPromise, type Soon } from "../../../src/lib/util/later.ts";
 import type { Backend } from "../../../src/model/index.ts";
 import { ask } from "../ask.ts";
 import type { Outcome } from "../checkers/history.ts";

@@ -1,10 +1,10 @@
-import { KvorumError } from "../../../src/base/errors.ts";
-import { asNodeId, type NodeId } from "../../../src/base/ids.ts";
+import type { RaftNode, StateMachine } from "../../../src/cluster/raft/index.ts";
+import { type NodePlatform, type RunningNode, startNode } from "../../../src/daemon/roles/index.ts";
+import { KvorumError } from "../../../src/lib/util/errors.ts";
+import { asNodeId, type NodeId } from "../../../src/lib/util/ids.ts";
 import type { Backend } from "../../../src/model/index.ts";
-import { type NodePlatform, type RunningNode, startNode } from "../../../src/node/index.ts";
-import type { RaftNode, StateMachine } from "../../../src/raft/index.ts";
 import type { OrchestratorFactory, StateHub } from "../../../src/server/index.ts";
-import type { StateStore } from "../../../src/state/index.ts";
+import type { StateStore } from "../../../src/server/state/index.ts";
 import type { RaftRules } from "../checkers/raft-rules.ts";
 import { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";

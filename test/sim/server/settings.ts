@@ -1,5 +1,5 @@
-import type { RuntimeConfig } from "../../../src/config/index.ts";
-import { configOf } from "../../server/cluster.ts";
+import type { RuntimeConfig } from "../../../src/daemon/config/index.ts";
+import { configOf } from "../../unit/server/cluster.ts";
 
 const GOSSIP_PORT = 8301;
 /** With these a server that is away for a second or so is failed in the eyes of the others. */

@@ -1,5 +1,5 @@
-import { unreachable } from "../../../src/base/assert.ts";
-import { type ByteString, byteStringToUtf8, utf8ToByteString } from "../../../src/base/byte-string.ts";
+import { unreachable } from "../../../src/lib/util/assert.ts";
+import { type ByteString, byteStringToUtf8, utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
 import type { Backend, KvEntry, KvWrite, ReadOptions, TxnOp } from "../../../src/model/index.ts";
 import { ask } from "../ask.ts";
 import { History } from "../checkers/history.ts";

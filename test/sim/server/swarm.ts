@@ -2,9 +2,9 @@ import type { EngineResponse, NodeRow, SwarmChange, TaskRow } from "../../../src
 import { createOrchestrator } from "../../../src/orchestrator/index.ts";
 import { hasEnded, isWanted } from "../../../src/orchestrator/plan/index.ts";
 import type { OrchestratorFactory } from "../../../src/server/index.ts";
-import type { SwarmView } from "../../../src/state/index.ts";
-import { SlotInvariants } from "../../orchestrator/chaos/slot-invariants.ts";
-import { type Behaviour, FakeNode } from "../../orchestrator/support/fake-node.ts";
+import type { SwarmView } from "../../../src/server/state/index.ts";
+import { SlotInvariants } from "../../unit/orchestrator/chaos/slot-invariants.ts";
+import { type Behaviour, FakeNode } from "../../unit/orchestrator/support/fake-node.ts";
 import { type Answer, ask } from "../ask.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";

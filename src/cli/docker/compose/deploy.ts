@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
-import { BadRequestError } from "../../../base/errors.ts";
-import type { JsonObject, JsonValue } from "../../../base/json.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
+import type { JsonObject, JsonValue } from "../../../lib/util/json.ts";
 import { readBytes } from "../../input.ts";
 import type { DockerCall } from "../command.ts";
 import { EngineRefusal } from "../engine-api.ts";

@@ -1,5 +1,5 @@
 import { type Alias, type Document, isAlias, isMap, isScalar, isSeq, LineCounter, type ParsedNode, parseDocument, Scalar, visit, type YAMLMap } from "yaml";
-import type { Environment } from "../../../client/index.ts";
+import type { Environment } from "../../../api/client/index.ts";
 import { MAX_VALUES } from "./limits.ts";
 import { composeFault, type Place, type Value } from "./values.ts";
 import { withVariables } from "./variables.ts";

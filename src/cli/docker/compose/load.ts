@@ -1,6 +1,6 @@
 import { dirname, resolve } from "node:path";
-import { unreachable } from "../../../base/assert.ts";
-import type { Environment } from "../../../client/index.ts";
+import type { Environment } from "../../../api/client/index.ts";
+import { unreachable } from "../../../lib/util/assert.ts";
 import type { Terminal } from "../../command.ts";
 import { readStdinText, readText } from "../../input.ts";
 import { environmentOf } from "../spec/environment.ts";

@@ -1,4 +1,4 @@
-import type { JsonObject, JsonValue } from "../../../base/json.ts";
+import type { JsonObject, JsonValue } from "../../../lib/util/json.ts";
 import { said } from "../service-spec.ts";
 import type { ServiceOfStack } from "./load.ts";
 import type { ComposeService, ComposeUpdate } from "./schema.ts";

@@ -1,5 +1,5 @@
 import { stringify } from "yaml";
-import { formatDuration } from "../../../base/duration.ts";
+import { formatDuration } from "../../../lib/util/duration.ts";
 import { type Compose, WITHOUT_EFFECT } from "./schema.ts";
 
 const DURATIONS = new Set(["interval", "timeout", "start_period", "stop_grace_period", "delay", "monitor", "window"]);

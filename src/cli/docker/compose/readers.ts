@@ -1,4 +1,4 @@
-import { DurationError, parseDuration } from "../../../base/duration.ts";
+import { DurationError, parseDuration } from "../../../lib/util/duration.ts";
 import { flagTruth } from "../../flags.ts";
 import { nearest } from "../../nearest.ts";
 import { bytesOf, wordsOf } from "../spec/values.ts";

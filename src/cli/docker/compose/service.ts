@@ -1,6 +1,6 @@
 import { homedir } from "node:os";
 import { resolve } from "node:path";
-import type { JsonObject, JsonValue } from "../../../base/json.ts";
+import type { JsonObject, JsonValue } from "../../../lib/util/json.ts";
 
 import { capabilities, said, taggedImage } from "../service-spec.ts";
 import type { ServiceOfStack } from "./load.ts";

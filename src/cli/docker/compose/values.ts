@@ -1,4 +1,4 @@
-import { BadRequestError } from "../../../base/errors.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
 
 /** Where a value stands, for whoever has to mend it. */
 export interface Place {

@@ -1,4 +1,4 @@
-import type { Environment } from "../../../client/index.ts";
+import type { Environment } from "../../../api/client/index.ts";
 
 /** `$$`, `$NAME`, `${NAME}`, `${NAME:-default}`; anything else behind a `$` is at fault. */
 const VARIABLE = /\$(?:(\$)|([A-Za-z_]\w*)|\{([A-Za-z_]\w*)(?:(:?[-?+])([^}]*))?\}|)/g;

@@ -1,4 +1,4 @@
-import type { JsonObject } from "../../../base/json.ts";
+import type { JsonObject } from "../../../lib/util/json.ts";
 import { listIn, numberIn, objectIn, textIn } from "../json.ts";
 import { capital } from "../shown.ts";
 import { binaryBytes, labelLines, prettyTime } from "./values.ts";

@@ -1,4 +1,4 @@
-import type { JsonObject, JsonValue } from "../../../base/json.ts";
+import type { JsonObject, JsonValue } from "../../../lib/util/json.ts";
 import { at, listIn, numberIn, objectIn, textIn } from "../json.ts";
 import { binaryBytes, goDuration, labelLines } from "./values.ts";
 

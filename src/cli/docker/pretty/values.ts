@@ -1,4 +1,4 @@
-import type { JsonObject } from "../../../base/json.ts";
+import type { JsonObject } from "../../../lib/util/json.ts";
 
 /** ` - name=value` lines, in the order of the names. */
 export function labelLines(labels: JsonObject, indent = " "): readonly string[] {

@@ -1,4 +1,4 @@
-import { isJsonObject, type JsonObject, type JsonValue } from "../../../base/json.ts";
+import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import { at } from "../json.ts";
 
 /** An object with another value at a path of names; what is missing on the way is made, and `undefined` takes the last member away. */

@@ -1,5 +1,5 @@
-import { BadRequestError } from "../../../base/errors.ts";
-import type { Environment } from "../../../client/index.ts";
+import type { Environment } from "../../../api/client/index.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
 import { readText } from "../../input.ts";
 import { invalid } from "../flags.ts";
 

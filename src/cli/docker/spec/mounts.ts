@@ -1,4 +1,4 @@
-import type { JsonObject } from "../../../base/json.ts";
+import type { JsonObject } from "../../../lib/util/json.ts";
 import { flagTruth } from "../../flags.ts";
 import { bytesOf, fieldsOf, splitAt } from "./values.ts";
 

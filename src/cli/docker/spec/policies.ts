@@ -1,5 +1,5 @@
-import { BadRequestError } from "../../../base/errors.ts";
-import type { JsonObject, JsonValue } from "../../../base/json.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
+import type { JsonObject, JsonValue } from "../../../lib/util/json.ts";
 import type { Flags } from "../../flags.ts";
 
 /** Nanoseconds of a duration flag; JSON has them as a number. */

@@ -1,5 +1,5 @@
-import { BadRequestError } from "../../../base/errors.ts";
-import type { JsonObject } from "../../../base/json.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
+import type { JsonObject } from "../../../lib/util/json.ts";
 import type { EngineApi } from "../engine-api.ts";
 import { textIn } from "../json.ts";
 import { countOf, fieldsOf, splitAt } from "./values.ts";

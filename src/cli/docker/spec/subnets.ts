@@ -1,6 +1,6 @@
-import { BadRequestError } from "../../../base/errors.ts";
-import type { JsonObject } from "../../../base/json.ts";
-import { containsAddress, parseCidr } from "../../../base/subnet.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
+import type { JsonObject } from "../../../lib/util/json.ts";
+import { containsAddress, parseCidr } from "../../../lib/util/subnet.ts";
 import type { Flags } from "../../flags.ts";
 import { splitAt } from "./values.ts";
 

@@ -1,4 +1,4 @@
-import { goQuote } from "../../../base/go-quote.ts";
+import { goQuote } from "../../../lib/util/go-quote.ts";
 
 /** The units of Go's `units` package; a byte count may end in `b` as well. */
 const UNITS: Readonly<Record<string, number>> = { "": 1, k: 1024, m: 1024 ** 2, g: 1024 ** 3, t: 1024 ** 4, p: 1024 ** 5 };

@@ -1,5 +1,5 @@
 import { isOnLostNode, type TaskRow } from "../../../model/index.ts";
-import type { SwarmView } from "../../../state/index.ts";
+import type { SwarmView } from "../../../server/state/index.ts";
 import type { NodeLoads } from "../node-loads.ts";
 import { isUnplaced } from "../place.ts";
 import { groupBySlot, type Slot, type SlotKey } from "../service-tasks.ts";

@@ -8,7 +8,7 @@ import {
   type ServiceRow,
   type TaskRow,
 } from "../../../model/index.ts";
-import type { SwarmView } from "../../../state/index.ts";
+import type { SwarmView } from "../../../server/state/index.ts";
 import { maxExplainedTasks } from "../limits.ts";
 import { NodeLoads } from "../node-loads.ts";
 import { isUnplaced } from "../place.ts";

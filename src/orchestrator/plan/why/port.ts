@@ -1,5 +1,5 @@
 import type { ExplainedTask, Explanation, NodeRow, PortConfig, ServiceRow, TaskRow } from "../../../model/index.ts";
-import type { SwarmView } from "../../../state/index.ts";
+import type { SwarmView } from "../../../server/state/index.ts";
 import { maxNamedNodes } from "../limits.ts";
 import { hasEnded, isRunning, isWanted } from "../states.ts";
 import { explain } from "./explain.ts";

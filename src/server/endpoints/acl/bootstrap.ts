@@ -1,4 +1,4 @@
-import { KvorumError } from "../../../base/errors.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import { type AclChange, type AclFound, MANAGEMENT_POLICY_ID } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { oneRow } from "./read.ts";

@@ -1,5 +1,5 @@
 import type { AclLink, AclLinkInput, Grants, GrantsInput } from "../../../model/index.ts";
-import type { StateStore } from "../../../state/index.ts";
+import type { StateStore } from "../../state/index.ts";
 import { refuse } from "./write.ts";
 
 const IDENTITY_NAME = /^[a-z0-9]([a-z0-9\-_]*[a-z0-9])?$/;

@@ -1,4 +1,4 @@
-import { KvorumError, messageOf } from "../../../base/errors.ts";
+import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
 import type { RequestOf } from "../../../model/index.ts";
 import { interpolate } from "../../access/interpolate.ts";
 import type { ServerContext } from "../../context.ts";

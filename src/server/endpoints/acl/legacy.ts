@@ -1,5 +1,5 @@
-import { parseRules } from "../../../acl/index.ts";
-import { BadRequestError } from "../../../base/errors.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
+import { parseRules } from "../../../model/acl/index.ts";
 import type { AclFound, AclTokenRow, LegacyTokenInput, Unstored } from "../../../model/index.ts";
 import { deny } from "../../access/gate.ts";
 import type { ServerContext } from "../../context.ts";

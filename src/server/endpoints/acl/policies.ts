@@ -1,4 +1,4 @@
-import { parseRules } from "../../../acl/index.ts";
+import { parseRules } from "../../../model/acl/index.ts";
 import { type AclFound, type AclPolicyRow, type AclRoleInput, MANAGEMENT_POLICY_ID, type Unstored } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { newUuid } from "../../uuid.ts";

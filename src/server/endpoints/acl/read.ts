@@ -1,6 +1,6 @@
-import { KvorumError } from "../../../base/errors.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import type { AclFound, AclLink, AclQuery, AclRows, AclTable, RequestOf } from "../../../model/index.ts";
-import type { Indexed, StateStore, WatchSet } from "../../../state/index.ts";
+import type { Indexed, StateStore, WatchSet } from "../../state/index.ts";
 
 /** How Consul calls the rows whose id is looked up. */
 export const LOOKED_UP = { aclTokens: "token", aclPolicies: "policy", aclRoles: "role", aclBindingRules: "binding rule" } as const;

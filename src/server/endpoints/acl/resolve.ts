@@ -1,7 +1,7 @@
 import { ANONYMOUS_SECRET, type RequestOf, type TokenGrants } from "../../../model/index.ts";
-import type { Indexed, StateStore, WatchSet } from "../../../state/index.ts";
 import { unknownToken } from "../../access/gate.ts";
 import { grantsOf, NO_GRANTS } from "../../access/grants.ts";
+import type { Indexed, StateStore, WatchSet } from "../../state/index.ts";
 
 /** What the token that asks may do in that datacenter. Throws `permission-denied` when there is no such token. */
 export function readGrants(state: StateStore, { datacenter, options }: RequestOf<"Acl.Resolve">, watch?: WatchSet): Indexed<TokenGrants> {

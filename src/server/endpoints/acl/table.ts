@@ -1,4 +1,4 @@
-import { unreachable } from "../../../base/assert.ts";
+import { unreachable } from "../../../lib/util/assert.ts";
 import type { AclFound, RequestOf } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { cloneLegacyToken, writeLegacyToken } from "./legacy.ts";

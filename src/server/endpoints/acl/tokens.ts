@@ -1,4 +1,4 @@
-import { formatDuration } from "../../../base/duration.ts";
+import { formatDuration } from "../../../lib/util/duration.ts";
 import { type AclFound, type AclTokenInput, type AclTokenRow, ANONYMOUS_TOKEN_ID, type RequestOf } from "../../../model/index.ts";
 import { unknownToken } from "../../access/gate.ts";
 import type { ServerContext } from "../../context.ts";

@@ -1,4 +1,4 @@
-import { KvorumError } from "../../../base/errors.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import type { AclChange, AclFound, AclTable } from "../../../model/index.ts";
 import { done, propose, type ServerContext } from "../../context.ts";
 import { oneRow } from "./read.ts";
@@ -26,4 +26,4 @@ export function refuse(text: string): never {
   throw internal(text);
 }
 
-export { isUuid } from "../../../base/uuid.ts";
+export { isUuid } from "../../../lib/util/uuid.ts";

@@ -1,0 +1,29 @@
+import { dialFault, formatAddress, goAddress } from "../../../lib/platform/index.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
+import { NETWORK_CHECK_TIMEOUT_MS } from "../limits.ts";
+import { repeat } from "./schedule.ts";
+import type { CheckDependencies, CheckJob, CheckRunner, Finding } from "./types.ts";
+
+/** Connects, and goes again. Consul docs, checks: TCP. */
+export function tcpCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
+  return repeat(job, dependencies, { slots: dependencies.networkSlots, run: (signal) => connect(job, dependencies, signal) });
+}
+
+async function connect({ definition }: CheckJob, { network }: CheckDependencies, signal: AbortSignal): Promise<Finding> {
+  const { tcp } = definition;
+  const address = goAddress(tcp);
+  if (typeof address === "string") throw new KvorumError("unavailable", address);
+  const timeoutMs = definition.timeoutMs > 0 ? definition.timeoutMs : NETWORK_CHECK_TIMEOUT_MS;
+  try {
+    const connection = await network.connect(
+      formatAddress(address.host || "localhost", address.port),
+      () => ({ onData: () => undefined, onClose: () => undefined }),
+      timeoutMs,
+      (cancel) => signal.addEventListener("abort", cancel, { once: true }),
+    );
+    connection.destroy();
+  } catch (error) {
+    throw new KvorumError("unavailable", dialFault(error, tcp), { cause: error });
+  }
+  return { status: "passing", output: `TCP connect ${tcp}: Success` };
+}

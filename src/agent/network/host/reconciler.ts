@@ -1,0 +1,90 @@
+import type { Clock, Logger } from "../../../lib/platform/index.ts";
+import { passBugs } from "../../../lib/util/assert.ts";
+import { messageOf } from "../../../lib/util/errors.ts";
+import { RECONCILE_INTERVAL_MS } from "./limits.ts";
+
+export interface Pass {
+  /** The pass must read the kernel instead of trusting what an earlier pass wrote. */
+  readonly verify: boolean;
+}
+
+export interface ReconcilerOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Names the managed state in log messages, such as "overlay devices". */
+  readonly subject: string;
+  /** Brings the kernel to the desired state. Resolves with whether it changed anything. */
+  reconcile(pass: Pass): Promise<boolean>;
+}
+
+/**
+ * Keeps one part of the kernel's network state as desired. Passes run one at a time: on request,
+ * and periodically after the first request. Requests made during a pass share the next pass.
+ */
+export class Reconciler implements AsyncDisposable {
+  readonly #options: ReconcilerOptions;
+  #running: Promise<void> = Promise.resolve();
+  #queued: Promise<void> | undefined;
+  #timer: Disposable | undefined;
+  #verifyNext = true;
+  #requested = false;
+  #failure: string | undefined;
+  #closed = false;
+
+  constructor(options: ReconcilerOptions) {
+    this.#options = options;
+  }
+
+  /** Error message of the last pass, or `undefined` if it succeeded. */
+  get failure(): string | undefined {
+    return this.#failure;
+  }
+
+  /** Resolves after a pass that started after this call. A failure is logged, not thrown. */
+  request(): Promise<void> {
+    this.#requested = true;
+    return this.#enqueue();
+  }
+
+  /** Stops further passes and waits for the current one. The kernel's state is left as it is. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#closed = true;
+    this.#timer?.[Symbol.dispose]();
+    await this.#running;
+  }
+
+  #enqueue(): Promise<void> {
+    this.#queued ??= this.#running.then(() => this.#run());
+    this.#running = this.#queued;
+    return this.#queued;
+  }
+
+  async #run(): Promise<void> {
+    const { clock, logger, subject, reconcile } = this.#options;
+    const verify = this.#verifyNext;
+    const requested = this.#requested;
+    this.#queued = undefined;
+    this.#verifyNext = false;
+    this.#requested = false;
+    if (this.#closed) return;
+    try {
+      const changed = await reconcile({ verify });
+      if (this.#failure !== undefined) logger.info(`Reconciled ${subject} after an earlier failure`);
+      else if (changed && !requested) logger.warn(`Repaired ${subject}: the kernel's state differed from the desired state`);
+      this.#failure = undefined;
+    } catch (error) {
+      passBugs(error);
+      const failure = messageOf(error);
+      if (failure !== this.#failure) logger.warn(`Failed to reconcile ${subject}; retrying`, { error: failure });
+      this.#failure = failure;
+      this.#verifyNext = true;
+    }
+    if (this.#closed) return;
+    // Requests do not reset the timer, so that frequent changes cannot postpone verification.
+    this.#timer ??= clock.after(RECONCILE_INTERVAL_MS, () => {
+      this.#timer = undefined;
+      this.#verifyNext = true;
+      void this.#enqueue();
+    });
+  }
+}

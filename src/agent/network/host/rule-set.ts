@@ -1,0 +1,110 @@
+import { ipBytes, ipNumber, ipOfNumber } from "../../../lib/util/ip.ts";
+
+/** Rules by chain name, each as `iptables-save` prints it after `-A CHAIN`. */
+export type Chains = ReadonlyMap<string, readonly string[]>;
+
+/** Chains by table name. */
+export type Tables = Readonly<Record<string, Chains>>;
+
+/** A single rule in a built-in chain, usually a jump to one of the owner's chains. */
+export interface Hook {
+  readonly table: string;
+  readonly chain: string;
+  readonly rule: string;
+  /** A rule that must come first if the chain has it. Otherwise the hook is inserted at the top. */
+  readonly after?: string;
+}
+
+/** The complete desired state of one owner. */
+export interface RuleSet {
+  readonly chains: Tables;
+  readonly hooks: readonly Hook[];
+}
+
+export const NO_RULES: RuleSet = { chains: {}, hooks: [] };
+
+/** Formats an address or a CIDR block as `iptables-save` does. Returns `undefined` if invalid. */
+export function canonicalCidr(text: string): string | undefined {
+  const [, address = "", length] = /^([^/]+)(?:\/(\d+))?$/.exec(text) ?? [];
+  const bytes = ipBytes(address);
+  if (bytes === undefined) return undefined;
+  const bits = length === undefined ? bytes.length * 8 : Number(length);
+  const hostBits = BigInt(bytes.length * 8 - bits);
+  if (hostBits < 0n) return undefined;
+  return `${ipOfNumber((ipNumber(bytes) >> hostBits) << hostBits, bytes.length === 4 ? 4 : 6)}/${bits}`;
+}
+
+/** Parses the output of `iptables-save`. */
+export function parseTables(saved: string): Tables {
+  const tables: Record<string, Chains> = {};
+  let chains = new Map<string, string[]>();
+  for (const line of saved.split("\n")) {
+    if (line.startsWith("*")) {
+      chains = new Map();
+      tables[line.slice(1).trim()] = chains;
+    } else if (line.startsWith(":")) {
+      chains.set(line.slice(1, line.indexOf(" ")), []);
+    } else {
+      const [, chain = "", rule = ""] = /^-A (\S+) ?(.*)$/.exec(line.trimEnd()) ?? [];
+      chains.get(chain)?.push(rule);
+    }
+  }
+  return tables;
+}
+
+/**
+ * Returns the input for `iptables-restore --noflush` that turns `actual` into `desired`, or no
+ * lines if they match. Chains that are already correct are not rewritten, which preserves their
+ * round-robin position. Chains that `owns` accepts are deleted if they are not desired.
+ */
+export function planRules(actual: Tables, desired: RuleSet, owns: (chain: string) => boolean): readonly string[] {
+  const tables = new Set([...Object.keys(desired.chains), ...desired.hooks.map(({ table }) => table), ...Object.keys(actual)]);
+  return [...tables].flatMap((table) => {
+    const present: Chains = actual[table] ?? new Map();
+    const wanted: Chains = desired.chains[table] ?? new Map();
+    const hooks = desired.hooks.filter((hook) => hook.table === table);
+    const changed = [...wanted].filter(([chain, rules]) => !sameRules(present.get(chain), rules));
+    const obsolete = [...present.keys()].filter((chain) => owns(chain) && !wanted.has(chain));
+    const foreign = new Set([...present.keys(), ...hooks.map(({ chain }) => chain)].filter((chain) => !owns(chain)));
+    const lines = [
+      // Declaring a chain creates or flushes it.
+      ...[...changed.map(([chain]) => chain), ...obsolete].map((chain) => `:${chain} - [0:0]`),
+      ...changed.flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
+      ...[...foreign].flatMap((chain) => planHooks(chain, { rules: present.get(chain) ?? [], hooks, owns })),
+      ...obsolete.map((chain) => `-X ${chain}`),
+    ];
+    return lines.length === 0 ? [] : [`*${table}`, ...lines, "COMMIT"];
+  });
+}
+
+interface HookContext {
+  /** The chain's current rules. */
+  readonly rules: readonly string[];
+  readonly hooks: readonly Hook[];
+  owns(chain: string): boolean;
+}
+
+/** Inserts missing hooks, and deletes obsolete, duplicated and misplaced ones. */
+function planHooks(chain: string, { rules, hooks, owns }: HookContext): readonly string[] {
+  const wanted = hooks.filter((hook) => hook.chain === chain);
+  const correct = wanted.filter((hook) => isInPlace(hook, rules));
+  const isOurs = (rule: string): boolean => owns(/(?:^| )-[jg] (\S+)$/.exec(rule)?.[1] ?? "") || wanted.some((hook) => hook.rule === rule);
+  const isStale = (rule: string): boolean => isOurs(rule) && !correct.some((hook) => hook.rule === rule);
+  const lines = rules.filter(isStale).map((rule) => `-D ${chain} ${rule}`);
+  const remaining = rules.filter((rule) => !isStale(rule));
+  for (const { rule, after } of wanted.filter((hook) => !correct.includes(hook))) {
+    const index = after === undefined ? 0 : remaining.indexOf(after) + 1;
+    remaining.splice(index, 0, rule);
+    lines.push(`-I ${chain} ${index + 1} ${rule}`);
+  }
+  return lines;
+}
+
+function isInPlace({ rule, after }: Hook, rules: readonly string[]): boolean {
+  const index = rules.indexOf(rule);
+  return index >= 0 && index === rules.lastIndexOf(rule) && (after === undefined || rules.indexOf(after) < index);
+}
+
+function sameRules(actual: readonly string[] | undefined, desired: readonly string[]): boolean {
+  return actual === desired || (actual?.length === desired.length && desired.every((rule, index) => rule === actual[index]));
+}

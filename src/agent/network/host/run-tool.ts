@@ -1,0 +1,35 @@
+import type { Processes } from "../../../lib/platform/index.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
+import { MAX_TOOL_OUTPUT_BYTES, TOOL_TIMEOUT_MS } from "./limits.ts";
+
+/** Number of a command's words that an error message quotes. */
+const QUOTED_WORDS = 5;
+
+/**
+ * Runs a tool with `lines` as its input and returns its standard output. Tools print warnings to
+ * standard error even when they succeed, so that stream is used only for error messages.
+ * Rejects with `unavailable` if the tool is missing, fails, times out or prints too much.
+ */
+export async function runTool(processes: Processes, command: readonly string[], lines: readonly string[] = []): Promise<string> {
+  const { exitCode, output, stderr, timedOut } = await processes.run({
+    command,
+    privileged: true,
+    timeoutMs: TOOL_TIMEOUT_MS,
+    keepBytes: MAX_TOOL_OUTPUT_BYTES,
+    separateStderr: true,
+    ...(lines.length === 0 ? {} : { stdin: Buffer.from(`${lines.join("\n")}\n`) }),
+  });
+  const fail = (reason: string): never => {
+    throw new KvorumError("unavailable", `${command.slice(0, QUOTED_WORDS).join(" ")}: ${reason}`);
+  };
+  if (timedOut) fail("timed out");
+  if (exitCode !== 0) fail(stderr?.kept.toString("utf8").trim().split("\n", 3).join("; ") || `exit status ${exitCode ?? "unknown"}`);
+  if (output.totalBytes > output.kept.length) fail(`printed more than ${MAX_TOOL_OUTPUT_BYTES} bytes`);
+  return output.kept.toString("utf8");
+}
+
+/** Turns a tool's failure into empty output, for commands whose target may not exist. */
+export function ignoreFailure(error: unknown): "" {
+  if (!(error instanceof KvorumError)) throw error;
+  return "";
+}

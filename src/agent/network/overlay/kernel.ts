@@ -1,0 +1,178 @@
+import { open } from "node:fs/promises";
+import type { Processes } from "../../../lib/platform/index.ts";
+import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
+import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
+import { parseJson } from "../../../lib/util/json-parse.ts";
+import { Firewall, ignoreFailure, runTool } from "../host/index.ts";
+import { NAMESPACE } from "./names.ts";
+import type { Place, Reach } from "./reach.ts";
+import { isServiceChain } from "./service-rules.ts";
+
+type Tool = "ip" | "bridge";
+
+/** A network device as the kernel reports it. */
+export interface Link {
+  readonly name: string;
+  /** Device type, such as `bridge`, `vxlan` or `veth`. */
+  readonly kind: string;
+  /** The bridge that the device is attached to, or empty. */
+  readonly master: string;
+  readonly alias: string;
+  readonly mac: string;
+  readonly mtu: number;
+  readonly up: boolean;
+  readonly hairpin: boolean;
+  /** Addresses with prefix lengths, except link-local ones. */
+  readonly addresses: readonly string[];
+}
+
+/** File system type of a mounted namespace, as `stat -f -c %t` prints it. */
+const NSFS_MAGIC = "6e736673";
+
+/** Reads and changes network devices through iproute2. Methods reject with `unavailable`. */
+export class Kernel {
+  /** The rules in the overlay namespace. */
+  readonly firewall: Firewall;
+  readonly #processes: Processes;
+  /** Paths of open file descriptors that keep namespaces alive, by namespace name. */
+  readonly #pinned = new Map<string, string>();
+
+  constructor(processes: Processes) {
+    this.#processes = processes;
+    this.firewall = new Firewall({ processes, program: "iptables", namespace: NAMESPACE, owns: isServiceChain });
+  }
+
+  /** Runs a command in the agent's network namespace and returns its standard output. */
+  run(...command: readonly string[]): Promise<string> {
+    return runTool(this.#processes, command);
+  }
+
+  /** Like `run`, with `lines` as standard input. */
+  feed(lines: readonly string[], ...command: readonly string[]): Promise<string> {
+    return runTool(this.#processes, command, lines);
+  }
+
+  /** Checks that the agent has the tools, privileges and kernel support for overlay networks. */
+  async probe(): Promise<void> {
+    // The temporary namespace disappears with the command, together with the devices.
+    const script = "ip link add probe0 type bridge && ip link add probe1 master probe0 type vxlan id 1 dstport 4789 && bridge fdb show";
+    await this.run("unshare", "--net", "sh", "-c", script);
+  }
+
+  /** Creates a named namespace unless it exists. Replaces a leftover file of the same name. */
+  async makeNamespace(name: string): Promise<void> {
+    const path = namespacePath(name);
+    const type = await this.#fileSystemType(path);
+    if (type === NSFS_MAGIC) return;
+    if (type !== "") await this.run("rm", "-df", path);
+    const pinned = this.#pinned.get(name);
+    if (pinned !== undefined) {
+      // Only the name was deleted. Containers still use the namespace, so give it the name back.
+      await this.run("nsenter", `--net=${pinned}`, "sh", "-c", 'ip netns attach "$0" $$', name);
+      return;
+    }
+    await this.run("ip", "netns", "add", name);
+    await this.run("ip", "netns", "exec", name, "sh", "-c", "ip link set lo up && echo 0 > /proc/sys/net/ipv4/ip_forward");
+  }
+
+  /** Holds a namespace open, so that `makeNamespace` can undo an `ip netns delete`. */
+  async pinNamespace(name: string, processId: number): Promise<AsyncDisposable> {
+    const handle = await open(namespacePath(name));
+    this.#pinned.set(name, `/proc/${processId}/fd/${handle.fd}`);
+    return {
+      [Symbol.asyncDispose]: () => {
+        this.#pinned.delete(name);
+        return handle.close();
+      },
+    };
+  }
+
+  /** Runs a batch in the overlay namespace. Stops at the first line that fails. */
+  async change(tool: Tool, lines: readonly string[]): Promise<void> {
+    if (lines.length > 0) await this.feed(lines, tool, "-n", NAMESPACE, "-batch", "-");
+  }
+
+  /** Runs a batch to its end and ignores failures. The next periodic pass retries what is left. */
+  async changeAll(tool: Tool, lines: readonly string[]): Promise<void> {
+    if (lines.length > 0) await this.feed(lines, tool, "-n", NAMESPACE, "-force", "-batch", "-").catch(ignoreFailure);
+  }
+
+  /** Returns the MTU of the host's device that has this address, if there is one. */
+  async mtuOf(address: string): Promise<number | undefined> {
+    const found = (await this.#list("ip", "addr", "show", "to", address)).find(({ mtu }) => typeof mtu === "number");
+    return found === undefined ? undefined : Number(found["mtu"]);
+  }
+
+  /** Returns the devices of a namespace, or none if the namespace does not exist. */
+  async links(namespace: string): Promise<readonly Link[]> {
+    if ((await this.#fileSystemType(namespacePath(namespace))) !== NSFS_MAGIC) return [];
+    return (await this.#list("ip", "-n", namespace, "-d", "addr", "show")).map(decodeLink);
+  }
+
+  /** Returns the names of the veth devices in the agent's own namespace. */
+  async hostVeths(): Promise<ReadonlySet<string>> {
+    return new Set((await this.#list("ip", "link", "show", "type", "veth")).map(({ ifname }) => String(ifname)));
+  }
+
+  /** Returns the static neighbor and forwarding entries of the VXLAN devices, by device name. */
+  async reach(): Promise<ReadonlyMap<string, Reach>> {
+    const forwarding = (await this.#list("bridge", "-n", NAMESPACE, "fdb", "show")).filter(({ dst }) => dst !== undefined);
+    const nodes = new Map(forwarding.map(({ ifname, mac, dst }) => [`${ifname} ${mac}`, String(dst)]));
+    const devices = new Map<string, Map<string, Place>>();
+    for (const { dev, dst, lladdr } of await this.#list("ip", "-n", NAMESPACE, "neigh", "show", "nud", "permanent")) {
+      const reach = devices.get(String(dev)) ?? new Map<string, Place>();
+      reach.set(String(dst), { mac: String(lladdr), node: nodes.get(`${dev} ${lladdr}`) ?? "" });
+      devices.set(String(dev), reach);
+    }
+    return devices;
+  }
+
+  /**
+   * Passes bridged packets to iptables and enables forwarding. Without forwarding, newer kernels
+   * drop packets whose destination a rule has changed, even if they stay on their bridge.
+   */
+  async enableBalancing(): Promise<void> {
+    const bridged = "/proc/sys/net/bridge/bridge-nf-call-iptables";
+    const script = `[ -e ${bridged} ] || modprobe br_netfilter && echo 1 > ${bridged} && echo 1 > /proc/sys/net/ipv4/ip_forward`;
+    await this.run("ip", "netns", "exec", NAMESPACE, "sh", "-c", script);
+  }
+
+  /** Returns an empty string if the path does not exist. */
+  async #fileSystemType(path: string): Promise<string> {
+    return (await this.run("sh", "-c", '[ ! -e "$0" ] || stat -f -c %t "$0"', path)).trim();
+  }
+
+  async #list(tool: Tool, ...args: readonly string[]): Promise<readonly JsonObject[]> {
+    const text = (await this.run(tool, "-j", ...args)).trim();
+    try {
+      // Some versions print nothing instead of an empty list.
+      return text === "" ? [] : objectsIn(parseJson(text));
+    } catch (error) {
+      throw new KvorumError("unavailable", `${tool} ${args.join(" ")} printed invalid JSON: ${messageOf(error)}`, { cause: error });
+    }
+  }
+}
+
+export function namespacePath(name: string): string {
+  return `/run/netns/${name}`;
+}
+
+function decodeLink({ ifname, master, ifalias, address, mtu, flags, linkinfo, addr_info }: JsonObject): Link {
+  const { info_kind, info_slave_data } = isJsonObject(linkinfo) ? linkinfo : {};
+  const addresses = objectsIn(addr_info).filter(({ scope }) => scope !== "link");
+  return {
+    name: String(ifname),
+    kind: String(info_kind ?? ""),
+    master: String(master ?? ""),
+    alias: String(ifalias ?? ""),
+    mac: String(address ?? ""),
+    mtu: Number(mtu),
+    up: isJsonArray(flags) && flags.includes("UP"),
+    hairpin: isJsonObject(info_slave_data) && info_slave_data["hairpin"] === true,
+    addresses: addresses.map(({ local, prefixlen }) => `${local}/${prefixlen}`),
+  };
+}
+
+function objectsIn(value: JsonValue | undefined): readonly JsonObject[] {
+  return isJsonArray(value) ? value.filter(isJsonObject) : [];
+}

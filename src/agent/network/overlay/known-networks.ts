@@ -1,0 +1,69 @@
+import type { Files, Logger } from "../../../lib/platform/index.ts";
+import { passBugs } from "../../../lib/util/assert.ts";
+import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
+import { SerialQueue } from "../../../lib/util/serial-queue.ts";
+import { type EngineNetwork, isEngineNetwork } from "./engine-network.ts";
+import { MAX_WAITING_CHANGES } from "./limits.ts";
+
+const FILE = "overlay.json";
+
+/** The networks that the engine has made with this driver. It tells of each only once, so they are kept in a file. */
+export class KnownNetworks {
+  readonly #files: Files;
+  readonly #folder: string;
+  readonly #networks: Map<string, EngineNetwork>;
+  readonly #turns = new SerialQueue(MAX_WAITING_CHANGES);
+
+  private constructor(files: Files, folder: string, networks: Map<string, EngineNetwork>) {
+    this.#files = files;
+    this.#folder = folder;
+    this.#networks = networks;
+  }
+
+  /** Skips a file or entries that cannot be read: they are recovered from the engine later. */
+  static async read(files: Files, folder: string, logger: Logger): Promise<KnownNetworks> {
+    const path = `${folder}/${FILE}`;
+    const networks = new Map<string, EngineNetwork>();
+    try {
+      const saved: object = JSON.parse((await files.read(path))?.toString("utf8") ?? "{}");
+      for (const [engineId, network] of Object.entries(saved)) if (isEngineNetwork(network)) networks.set(engineId, network);
+    } catch (error) {
+      passBugs(error);
+      logger.warn("Failed to read the saved overlay networks; recovering them from the engine", { file: path, error: messageOf(error) });
+    }
+    return new KnownNetworks(files, folder, networks);
+  }
+
+  has(engineId: string): boolean {
+    return this.#networks.has(engineId);
+  }
+
+  all(): readonly EngineNetwork[] {
+    return [...this.#networks.values()];
+  }
+
+  /** Throws `not-found`. */
+  get(engineId: string): EngineNetwork {
+    const network = this.#networks.get(engineId);
+    if (network === undefined)
+      throw new KvorumError("not-found", "the agent has not recovered this network from the engine yet; try again after the node has joined its cluster");
+    return network;
+  }
+
+  add(engineId: string, network: EngineNetwork): Promise<void> {
+    this.#networks.set(engineId, network);
+    return this.#write();
+  }
+
+  remove(engineId: string): Promise<void> {
+    this.#networks.delete(engineId);
+    return this.#write();
+  }
+
+  #write(): Promise<void> {
+    return this.#turns.run(async () => {
+      await this.#files.makeFolder(this.#folder);
+      await this.#files.replace(`${this.#folder}/${FILE}`, Buffer.from(JSON.stringify(Object.fromEntries(this.#networks))));
+    });
+  }
+}

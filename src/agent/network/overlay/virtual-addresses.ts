@@ -1,0 +1,96 @@
+import type { Clock, Logger } from "../../../lib/platform/index.ts";
+import type { TrafficChanges } from "../../../model/index.ts";
+import { type Pass, planRules, Reconciler, type Tables } from "../host/index.ts";
+import type { Devices } from "./devices.ts";
+import type { Kernel } from "./kernel.ts";
+import { adoptRules, isServiceChain, type NetworkHere, rulesOf, type VirtualAddress, virtualAddressesOf } from "./service-rules.ts";
+
+export interface VirtualAddressesOptions {
+  readonly kernel: Kernel;
+  readonly devices: Devices;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Offset at which this node starts its round robin. */
+  readonly turn: number;
+  /** Returns the networks that have containers on this node. */
+  networks(): readonly NetworkHere[];
+}
+
+/**
+ * Balances connections to the virtual address of a service over its tasks, with iptables rules in
+ * the overlay namespace. The rules outlive the agent, and its next run adopts them.
+ */
+export class VirtualAddresses implements AsyncDisposable {
+  readonly #options: VirtualAddressesOptions;
+  /** By service ID. */
+  readonly #addresses = new Map<string, readonly VirtualAddress[]>();
+  readonly #reconciler: Reconciler;
+  #nodeId = "";
+  /** The chains as last written; `undefined` before the first write and after a failed one. */
+  #written: Tables | undefined;
+  /** Until the first update, the rules of the previous run stay as they are. */
+  #updated = false;
+
+  constructor(options: VirtualAddressesOptions) {
+    this.#options = options;
+    const { clock, logger } = options;
+    this.#reconciler = new Reconciler({ clock, logger, subject: "the rules for virtual addresses", reconcile: (pass) => this.#reconcile(pass) });
+  }
+
+  /** Whether connections to virtual addresses reach their tasks. */
+  get work(): boolean {
+    return this.#updated && this.path === "kernel";
+  }
+
+  /** `none` if the kernel rejects the rules. Service names then resolve to task addresses. */
+  get path(): "kernel" | "none" {
+    return this.#reconciler.failure === undefined ? "kernel" : "none";
+  }
+
+  /** Resolves when no new connection goes to a task that is gone. */
+  update({ whole, services, removed }: Omit<TrafficChanges, "seen">, nodeId: string): Promise<void> {
+    this.#nodeId = nodeId;
+    this.#updated = true;
+    if (whole) this.#addresses.clear();
+    for (const id of removed) this.#addresses.delete(id);
+    for (const service of services) this.#addresses.set(service.id, virtualAddressesOf(service, this.#options.turn));
+    return this.renew();
+  }
+
+  /** Writes the rules for the networks that are on this node now. The first call tests the kernel. */
+  renew(): Promise<void> {
+    return this.#reconciler.request();
+  }
+
+  /** Stops reconciling. The rules stay. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#reconciler[Symbol.asyncDispose]();
+  }
+
+  async #reconcile({ verify }: Pass): Promise<boolean> {
+    const { kernel, devices } = this.#options;
+    const networks = new Map(this.#options.networks().map((network) => [network.id, network]));
+    const addresses = this.#updated ? [...this.#addresses.values()].flat() : undefined;
+    const build = (before: Tables) => (addresses === undefined ? adoptRules(before) : rulesOf(addresses, { networks, nodeId: this.#nodeId, before }));
+
+    const written = this.#written;
+    const isCurrent = written !== undefined && planRules(written, { ...build(written), hooks: [] }, isServiceChain).length === 0;
+    let repaired = false;
+    // Without containers the rules have no effect, so an idle node does not verify them.
+    if (!isCurrent || (verify && networks.size > 0)) {
+      this.#written = undefined;
+      const actual = await kernel.firewall.read();
+      const desired = build(written ?? actual);
+      repaired = (await kernel.firewall.apply(desired, actual)) && isCurrent;
+      // Forwarding is safe only after the rule that keeps the networks apart is in place.
+      if (verify) await kernel.enableBalancing();
+      this.#written = desired.chains;
+    }
+    if (addresses === undefined) return repaired;
+    for (const { id, vxlanId } of networks.values()) {
+      const own = addresses.filter(({ networkId }) => networkId === id).map(({ address }) => address);
+      await devices.setServices(vxlanId, new Set(own));
+    }
+    return repaired;
+  }
+}

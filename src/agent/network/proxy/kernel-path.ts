@@ -1,0 +1,115 @@
+import type { Clock, Logger, Network, Processes } from "../../../lib/platform/index.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
+import { ignoreFailure, type Pass } from "../host/index.ts";
+import { Conntrack } from "./conntrack.ts";
+import { KernelDrain } from "./kernel-drain.ts";
+import { FAMILIES, type Family, type KernelRoute, portChains } from "./kernel-rules.ts";
+import { KernelTables } from "./kernel-tables.ts";
+
+export interface KernelPathOptions {
+  readonly clock: Clock;
+  readonly network: Network;
+  readonly processes: Processes;
+  readonly logger: Logger;
+  /** Refuse to work without the program `conntrack`, since requests can be lost then. */
+  readonly needsConntrack?: boolean;
+}
+
+/**
+ * Has the kernel bring connections of other machines to tasks, by iptables: faster than the agent, which sees nothing of them. So none is
+ * counted. The agent's own ports stay open below: for clients on this node, and while there is no task.
+ */
+export class KernelPath implements Disposable {
+  readonly #families: readonly { readonly tables: KernelTables; readonly drain: KernelDrain }[];
+  readonly #conntrack: Conntrack | undefined;
+  /** The routes as last written; `undefined` before the first write and after a failed one. */
+  #written: readonly KernelRoute[] | undefined;
+  #hasRules = true;
+
+  private constructor(options: KernelPathOptions, all: readonly KernelTables[], conntrack: Conntrack | undefined) {
+    this.#families = all.map((tables) => ({ tables, drain: new KernelDrain(tables.family, { ...options, conntrack }) }));
+    this.#conntrack = conntrack;
+  }
+
+  /**
+   * For the versions of IP for which the kernel does it. Rejects with `unavailable` where there is none, or not for this process. What an agent left that was killed
+   * holds until the first update.
+   */
+  static async open(options: KernelPathOptions): Promise<KernelPath> {
+    const conntrack = await Conntrack.open(options.processes);
+    if (conntrack === undefined && options.needsConntrack === true) throw new KvorumError("unavailable", "install conntrack and run the agent as root");
+    const tables: KernelTables[] = [];
+    let fault: KvorumError | undefined;
+    for (const family of FAMILIES) {
+      const table = new KernelTables(family, options);
+      try {
+        await table.probe();
+        tables.push(table);
+      } catch (error) {
+        if (!(error instanceof KvorumError)) throw error;
+        options.logger.debug("The kernel does not bring connections to tasks", { ip_version: family.version, reason: error.message });
+        fault ??= error;
+        // Rules of a previous run would never be updated again.
+        await table.remove().catch(ignoreFailure);
+      }
+    }
+    if (tables.length === 0 && fault !== undefined) throw fault;
+    if (conntrack === undefined) options.logger.warn("Requests to published ports may be lost when tasks stop: install conntrack");
+    return new KernelPath(options, tables, conntrack);
+  }
+
+  /** Removes all rules for published ports, including those of a previous run. */
+  static async clear(options: KernelPathOptions): Promise<void> {
+    for (const family of FAMILIES) {
+      // The kernel may lack this IP version, or the agent the privileges.
+      const removed = await new KernelTables(family, options).remove().catch(ignoreFailure);
+      if (removed === true) await (await Conntrack.open(options.processes))?.releaseUdp(family);
+    }
+  }
+
+  /** Versions of IP whose connections go this way. */
+  get versions(): readonly Family["version"][] {
+    return this.#families.map(({ tables }) => tables.family.version);
+  }
+
+  /** Tasks that get no new connections and may still be answering. */
+  get busy(): readonly string[] {
+    return this.#families.flatMap(({ drain }) => drain.busy);
+  }
+
+  /**
+   * Makes the kernel's rules match the routes. Resolves with whether the rules in use had to change,
+   * and rejects with `unavailable`. Calls must not overlap.
+   */
+  async update(all: readonly KernelRoute[], { verify }: Pass): Promise<boolean> {
+    // Without conntrack a UDP client would stay with a task that is gone.
+    const routes = this.#conntrack === undefined ? all.filter(({ protocol }) => protocol === "tcp") : all;
+    // The base chains stay while connections drain, because these still pass through them.
+    if (routes.length === 0 && this.#written?.length === 0 && this.busy.length === 0) {
+      if (this.#hasRules) for (const { tables } of this.#families) await tables.remove();
+      this.#hasRules = false;
+      return false;
+    }
+    if (!verify && sameRoutes(this.#written, routes)) return false;
+    this.#written = undefined;
+    this.#hasRules = true;
+    let anyChanged = false;
+    for (const { tables, drain } of this.#families) {
+      const { written, changed } = await tables.write(portChains(routes, tables.family.version));
+      drain.update(written);
+      anyChanged ||= changed;
+    }
+    this.#written = routes;
+    return anyChanged;
+  }
+
+  /** Stops watching connections. The rules stay. */
+  [Symbol.dispose](): void {
+    for (const { drain } of this.#families) drain[Symbol.dispose]();
+  }
+}
+
+/** Compares backend lists by identity, since a list is replaced whenever its service changes. */
+function sameRoutes(before: readonly KernelRoute[] | undefined, after: readonly KernelRoute[]): boolean {
+  return before?.length === after.length && after.every(({ backends }, index) => backends === before[index]?.backends);
+}

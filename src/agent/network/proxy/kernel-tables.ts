@@ -1,0 +1,58 @@
+import { formatAddress, type Network, type Processes, parseAddress } from "../../../lib/platform/index.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
+import { Firewall, ignoreFailure, NO_RULES, runTool } from "../host/index.ts";
+import { CHAINS, type Family, isPublishChain, kernelRules, type PortChains, probeRules, resolveContainers } from "./kernel-rules.ts";
+import { PROBE_MS } from "./limits.ts";
+
+/** Nothing listens on this port, so a successful connection proves that it was redirected. */
+const PROBE_PORT = 1;
+
+/** The rules of published ports for one IP version. Methods reject with `unavailable`. */
+export class KernelTables {
+  readonly family: Family;
+  readonly #processes: Processes;
+  readonly #network: Network;
+  readonly #firewall: Firewall;
+
+  constructor(family: Family, { processes, network }: { readonly processes: Processes; readonly network: Network }) {
+    this.family = family;
+    this.#processes = processes;
+    this.#network = network;
+    this.#firewall = new Firewall({ processes, program: family.program, owns: isPublishChain });
+  }
+
+  /** Tests destination NAT on the loopback address, without touching the rules that are in use. */
+  async probe(): Promise<void> {
+    const { forwarding, loopback, version, program } = this.family;
+    if ((await runTool(this.#processes, ["cat", forwarding])).trim() !== "1")
+      throw new KvorumError("unavailable", `the kernel forwards no packets: set ${settingOf(forwarding)} to 1`);
+    const firewall = new Firewall({ processes: this.#processes, program, owns: (chain) => chain === CHAINS.probe });
+    const ignoreData = () => ({ onData: () => undefined, onClose: () => undefined });
+    await using listener = await this.#network.listen(formatAddress(loopback, 0), ignoreData);
+    try {
+      await firewall.apply(probeRules(this.family, { from: PROBE_PORT, to: parseAddress(listener.address).port }));
+      (await this.#network.connect(formatAddress(loopback, PROBE_PORT), ignoreData, PROBE_MS)).destroy();
+    } catch (error) {
+      throw error instanceof KvorumError ? new KvorumError("unavailable", `a trial with IPv${version} failed: ${error.message}`, { cause: error }) : error;
+    } finally {
+      await firewall.apply(NO_RULES).catch(ignoreFailure);
+    }
+  }
+
+  /** Makes the kernel's rules match `chains`, and returns the destinations that they now lead to. */
+  async write(chains: PortChains): Promise<{ readonly written: PortChains; readonly changed: boolean }> {
+    const actual = await this.#firewall.read();
+    const written = resolveContainers(chains, actual["nat"]?.get("DOCKER") ?? []);
+    return { written, changed: await this.#firewall.apply(kernelRules(written, this.family.version), actual) };
+  }
+
+  /** Removes all rules, including those of a previous run. Resolves with whether there were any. */
+  remove(): Promise<boolean> {
+    return this.#firewall.apply(NO_RULES);
+  }
+}
+
+/** As `sysctl` names it. */
+function settingOf(path: string): string {
+  return path.replace("/proc/sys/", "").replaceAll("/", ".");
+}

@@ -1,0 +1,77 @@
+import type { PortConfig, TrafficChanges, TrafficService, TrafficTask } from "../../../model/index.ts";
+import type { Backend } from "./balancer.ts";
+import type { VirtualAddresses } from "./ports.ts";
+import { ServiceNames } from "./service-names.ts";
+import { taskChanges } from "./task-changes.ts";
+
+/** Where the tasks of all services are, as the leader has told. */
+export class Table {
+  readonly names: ServiceNames;
+  readonly #services = new Map<string, TrafficService>();
+  /** Tasks that get new connections. */
+  readonly #tasks = new Set<string>();
+
+  constructor(virtualAddresses?: Pick<VirtualAddresses, "work">) {
+    this.names = new ServiceNames(virtualAddresses);
+  }
+
+  has(taskId: string): boolean {
+    return this.#tasks.has(taskId);
+  }
+
+  get services(): readonly TrafficService[] {
+    return [...this.#services.values()];
+  }
+
+  /** The same changes with all tasks of each service. */
+  completed({ changed = [], ...told }: TrafficChanges): TrafficChanges {
+    const services = changed.flatMap(({ id, tasks, gone }) => {
+      const known = this.#services.get(id);
+      if (known === undefined) return [];
+      const present = new Map(known.tasks.map((task) => [task.id, task]));
+      for (const taskId of gone) present.delete(taskId);
+      for (const task of tasks) present.set(task.id, task);
+      return [{ ...known, tasks: [...present.values()] }];
+    });
+    return { ...told, services: [...told.services, ...services] };
+  }
+
+  /** The cost grows with what has changed. */
+  take({ whole, services, removed }: Omit<TrafficChanges, "seen">): void {
+    if (whole) this.clear();
+    for (const id of removed) this.#replace(id, undefined);
+    for (const service of services) this.#replace(service.id, service);
+  }
+
+  clear(): void {
+    this.#services.clear();
+    this.#tasks.clear();
+    this.names.clear();
+  }
+
+  #replace(id: string, service: TrafficService | undefined): void {
+    const { removed, added } = taskChanges(this.#services.get(id), service);
+    for (const task of removed) this.#tasks.delete(task.id);
+    for (const task of added) this.#tasks.add(task.id);
+    if (service === undefined) this.#services.delete(id);
+    else this.#services.set(id, service);
+    this.names.update(id, service);
+  }
+}
+
+/** The tasks behind a published port, where each listens for it, as seen from the node `nodeId`. */
+export function backendsOf({ tasks }: TrafficService, published: PortConfig, nodeId: string): readonly Backend[] {
+  return tasks.flatMap((task) => {
+    const port = portOf(task, published);
+    return port === undefined ? [] : [{ taskId: task.id, host: task.host, port, isHere: task.nodeId === nodeId }];
+  });
+}
+
+function portOf({ ports }: TrafficTask, { TargetPort, Protocol = "tcp" }: PortConfig): number | undefined {
+  const same = ports.filter((port) => (port.Protocol ?? "tcp") === Protocol);
+  const exact = same.find((port) => port.TargetPort === TargetPort);
+  if (exact !== undefined) return exact.PublishedPort;
+  // A process that was started before its service published anything has one port of its own.
+  const [only, ...others] = same;
+  return others.length === 0 && only?.TargetPort === only?.PublishedPort ? only?.PublishedPort : undefined;
+}

@@ -1,0 +1,136 @@
+import type { Clock, Logger, Processes } from "../../../lib/platform/index.ts";
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import type { NodeAddresses, PortConfig, TaskRow } from "../../../model/index.ts";
+import { canonicalCidr, Firewall, ignoreFailure, NO_RULES, Reconciler, type RuleSet, type Tables } from "../host/index.ts";
+import { FAMILIES, type Family } from "./kernel-rules.ts";
+
+const PORTS_CHAIN = "KVORUM-TASK-PORTS";
+const SOURCES_CHAIN = "KVORUM-TASK-SOURCES";
+/** The mangle table sees a packet before the engine's NAT rules rewrite its destination. */
+const HOOK = { table: "mangle", chain: "PREROUTING", rule: `-m addrtype --dst-type LOCAL -m conntrack --ctstate NEW -j ${PORTS_CHAIN}` };
+
+export interface TaskPortGuardOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly processes: Processes;
+  /** CIDR blocks that may connect in addition to the cluster's nodes. */
+  readonly allowedCidrs: readonly string[];
+  /** Leaves the rules in place when the agent stops, because its tasks keep running. */
+  readonly keepRules: boolean;
+}
+
+type LocalTask = Pick<TaskRow, "ports"> & { readonly status: Pick<TaskRow["status"], "state" | "ports"> };
+
+/**
+ * Restricts the node ports behind published ports to the cluster's nodes. Otherwise a client could
+ * bypass the firewall rules for a published port, or forge a PROXY protocol header.
+ */
+export class TaskPortGuard implements AsyncDisposable {
+  readonly #options: TaskPortGuardOptions;
+  readonly #reconciler: Reconciler;
+  /** Until both the ports and the nodes are known, the rules of a previous run stay. */
+  #ports: readonly PortConfig[] | undefined;
+  /** `unsupported`: the leader runs a version that does not list the nodes. */
+  #nodes: Required<NodeAddresses> | "unsupported" | undefined;
+  #rules: "unknown" | "absent" | "present" = "unknown";
+
+  constructor(options: TaskPortGuardOptions) {
+    this.#options = options;
+    const { clock, logger } = options;
+    this.#reconciler = new Reconciler({ clock, logger, subject: "the rules that protect task ports", reconcile: () => this.#reconcile() });
+  }
+
+  get hasPorts(): boolean {
+    return (this.#ports?.length ?? 0) > 0;
+  }
+
+  /** Digest of the known node addresses, or empty. */
+  get digest(): string {
+    return typeof this.#nodes === "object" ? this.#nodes.digest : "";
+  }
+
+  /** Sets the tasks that are assigned to this node. */
+  async setTasks(tasks: readonly LocalTask[]): Promise<void> {
+    const ports = tasks.flatMap(backendPorts);
+    if (deepEqual(ports, this.#ports)) return;
+    this.#ports = ports;
+    await this.#reconciler.request();
+  }
+
+  /** Takes the leader's response to a request for the node addresses. */
+  async setNodes(nodes: NodeAddresses | undefined): Promise<void> {
+    if (nodes === undefined ? this.#nodes === "unsupported" : nodes.addresses === undefined) return;
+    this.#nodes = nodes?.addresses === undefined ? "unsupported" : { digest: nodes.digest, addresses: nodes.addresses };
+    await this.#reconciler.request();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#reconciler[Symbol.asyncDispose]();
+    if (this.#rules === "present" && !(this.#options.keepRules && this.hasPorts)) await this.#remove().catch(ignoreFailure);
+  }
+
+  async #reconcile(): Promise<boolean> {
+    const ports = this.#ports;
+    const nodes = this.#nodes;
+    if (ports === undefined) return false;
+    if (ports.length === 0 || nodes === "unsupported") {
+      // An agent that cannot read the firewall has left no rules in it.
+      if (this.#rules === "unknown") await this.#remove().catch(ignoreFailure);
+      if (this.#rules === "present") await this.#remove();
+      this.#rules = "absent";
+      return false;
+    }
+    if (nodes === undefined) return false;
+    const sources = [...this.#options.allowedCidrs, ...nodes.addresses];
+    let changed = false;
+    for (const family of FAMILIES) {
+      const firewall = this.#firewall(family);
+      const actual = await firewall.read();
+      if (await firewall.apply(guardRules(ports, { sources, version: family.version, actual }), actual)) changed = true;
+      this.#rules = "present";
+    }
+    return changed;
+  }
+
+  async #remove(): Promise<void> {
+    for (const family of FAMILIES) await this.#firewall(family).apply(NO_RULES);
+  }
+
+  #firewall({ program }: Family): Firewall {
+    return new Firewall({ processes: this.#options.processes, program, owns: (chain) => chain === PORTS_CHAIN || chain === SOURCES_CHAIN });
+  }
+}
+
+/** Returns the node ports of a running task that serve only as backends of published ports. */
+export function backendPorts({ ports, status }: LocalTask): readonly PortConfig[] {
+  if (status.state !== "running") return [];
+  return status.ports.filter(({ TargetPort, Protocol = "tcp" }) => {
+    const published = ports.filter((port) => port.TargetPort === TargetPort && (port.Protocol ?? "tcp") === Protocol);
+    // A port that is also published in host mode is public on purpose.
+    return published.length > 0 && published.every(({ PublishMode }) => PublishMode !== "host");
+  });
+}
+
+interface GuardContext {
+  /** Addresses and CIDR blocks of either IP version. */
+  readonly sources: readonly string[];
+  readonly version: Family["version"];
+  readonly actual: Tables;
+}
+
+function guardRules(ports: readonly PortConfig[], { sources, version, actual }: GuardContext): RuleSet {
+  const portRules = ports.map(({ Protocol = "tcp", PublishedPort }) => `-p ${Protocol} -m ${Protocol} --dport ${PublishedPort} -j ${SOURCES_CHAIN}`);
+  // This node's containers count as the node, as they do when they connect to another node.
+  const bridges = (actual["nat"]?.get("POSTROUTING") ?? []).flatMap((rule) => / -o (br-[0-9a-f]{12}) /.exec(rule)?.[1] ?? []);
+  const cidrs = sources.flatMap((source) => canonicalCidr(source) ?? []).filter((cidr) => cidr.includes(":") === (version === 6));
+  const sourceRules = [
+    ...["lo", "docker+", ...bridges].map((device) => `-i ${device} -j RETURN`),
+    ...cidrs.map((cidr) => (cidr.endsWith("/0") ? "-j RETURN" : `-s ${cidr} -j RETURN`)),
+    "-j DROP",
+  ];
+  const mangle = new Map([
+    [PORTS_CHAIN, [...new Set(portRules)].sort()],
+    [SOURCES_CHAIN, [...new Set(sourceRules)]],
+  ]);
+  return { chains: { mangle }, hooks: [HOOK] };
+}

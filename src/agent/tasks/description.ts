@@ -1,0 +1,157 @@
+import { type Clock, type Logger, type Machine, pause } from "../../lib/platform/index.ts";
+import { passBugs } from "../../lib/util/assert.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
+import type { Scope } from "../../lib/util/scope.ts";
+import type { GenericResource, Labels, MissingCapabilities, NodeDescription } from "../../model/index.ts";
+import { objectIn } from "./docker/inspected.ts";
+import type { EngineInfo, EngineMonitor } from "./docker/monitor.ts";
+import { DESCRIPTION_INTERVAL_MS, RETRY_MAX_MS } from "./limits.ts";
+
+export interface DescriptionOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly machine: Machine;
+  readonly monitor: EngineMonitor | undefined;
+  /** Whether plain processes run here. */
+  readonly processes: boolean;
+  /** Returns what the node lacks, apart from a working engine, which `monitor` reports. */
+  missingCapabilities(): Promise<MissingCapabilities>;
+  /** What the node's certificate says; `undefined` while it has none. */
+  tls(): NodeDescription["TLSInfo"];
+  /** Gets the first description and every one that differs from the last. */
+  onChange(description: NodeDescription): void;
+}
+
+/** Describes this node at startup, periodically, and when its engine fails or recovers. */
+export class Description {
+  readonly #options: DescriptionOptions;
+  #last: NodeDescription | undefined;
+  #known: () => void = () => undefined;
+  readonly #first = new Promise<void>((resolve) => (this.#known = resolve));
+
+  constructor(scope: Scope, options: DescriptionOptions) {
+    this.#options = options;
+    let wake = new AbortController();
+    options.monitor?.onChange(() => wake.abort());
+    scope.signal.addEventListener("abort", () => wake.abort(), { once: true });
+    scope.spawn("node description", async (signal) => {
+      await options.monitor?.probed;
+      while (!signal.aborted) {
+        wake = new AbortController();
+        const read = await this.#read();
+        await pause(options.clock, read ? DESCRIPTION_INTERVAL_MS : RETRY_MAX_MS, wake.signal);
+      }
+      // Tasks that wait for the description must not delay the agent's shutdown.
+      this.#known();
+    });
+  }
+
+  /** Resolves with the description. Rejects with `unavailable` if the agent stops first. */
+  async current(): Promise<NodeDescription> {
+    await this.#first;
+    if (this.#last === undefined) throw new KvorumError("unavailable", "The agent is stopping");
+    return this.#last;
+  }
+
+  async #read(): Promise<boolean> {
+    try {
+      const description = await this.#describe();
+      if (!deepEqual(description, this.#last)) {
+        this.#last = description;
+        this.#options.onChange(description);
+      }
+      this.#known();
+      return true;
+    } catch (error) {
+      passBugs(error);
+      this.#options.logger.warn("Cannot describe this node yet", { error: messageOf(error) });
+      return false;
+    }
+  }
+
+  async #describe(): Promise<NodeDescription> {
+    const { monitor, machine, processes, missingCapabilities, tls } = this.#options;
+    const [info, outage] = [monitor?.info, monitor?.outage];
+    const base = info === undefined ? ofMachine(await machine.report(), machine.runtime()) : ofEngine(info);
+    const missing = { ...(await missingCapabilities()), ...(outage && { containers: { reason: outage.reason } }) };
+    const tlsInfo = tls();
+    return {
+      ...base,
+      Engine: { ...base.Engine, Plugins: [...(base.Engine.Plugins ?? []), ...(processes ? [PROCESS_RUNTIME] : [])] },
+      ...(tlsInfo && { TLSInfo: tlsInfo }),
+      ...(Object.keys(missing).length > 0 && { MissingCapabilities: missing }),
+      ...(outage && { EngineOutage: outage.isLost ? "lost" : "recent" }),
+    };
+  }
+}
+
+/** Shows in `node inspect` that the node runs process tasks. */
+const PROCESS_RUNTIME = { Type: "Runtime", Name: "process" } as const;
+
+/** The plugin types of a node description, by the capability that a managed plugin declares. */
+const PLUGIN_TYPES: ReadonlyMap<string, string> = new Map([
+  ["logdriver", "Log"],
+  ["networkdriver", "Network"],
+  ["volumedriver", "Volume"],
+  ["authz", "Authorization"],
+]);
+
+/** Lists built-in, legacy and enabled managed plugins. `GET /info` omits some of the latter. */
+function listPlugins({ info, plugins }: EngineInfo): NonNullable<NodeDescription["Engine"]["Plugins"]> {
+  const enabled = plugins.filter(({ Enabled }) => Enabled === true);
+  return [...PLUGIN_TYPES].flatMap(([capability, Type]) => {
+    const managed = enabled.filter((plugin) => {
+      const interfaces = textsIn(objectIn(objectIn(plugin, "Config"), "Interface")["Types"]);
+      return interfaces.some((name) => name.startsWith(`docker.${capability}/`));
+    });
+    const names = new Set([...textsIn(objectIn(info, "Plugins")[Type]), ...managed.map(({ Name }) => String(Name))]);
+    return [...names].sort().map((Name) => ({ Type, Name }));
+  });
+}
+
+function ofEngine(engine: EngineInfo): NodeDescription {
+  const { info } = engine;
+  const labels = textsIn(info["Labels"]);
+  const generic = info["GenericResources"];
+  return {
+    Hostname: String(info["Name"] ?? ""),
+    Platform: { Architecture: String(info["Architecture"] ?? ""), OS: String(info["OSType"] ?? "") },
+    Resources: {
+      NanoCPUs: Number(info["NCPU"] ?? 0) * 1e9,
+      MemoryBytes: Number(info["MemTotal"] ?? 0),
+      ...(isJsonArray(generic) ? { GenericResources: generic.flatMap(resourceOf) } : {}),
+    },
+    Engine: {
+      EngineVersion: String(info["ServerVersion"] ?? ""),
+      ...(labels.length === 0 ? {} : { Labels: labelsOf(labels) }),
+      Plugins: listPlugins(engine),
+    },
+  };
+}
+
+function ofMachine(report: JsonObject, runtime: Readonly<Record<string, string>>): NodeDescription {
+  const [host, memory] = [report["Host"], report["Memory"]];
+  return {
+    Hostname: isJsonObject(host) ? String(host["hostname"] ?? "") : "",
+    Platform: { Architecture: runtime["arch"] ?? "", OS: runtime["os"] ?? "" },
+    Resources: { NanoCPUs: Number(runtime["cpu_count"] ?? 0) * 1e9, MemoryBytes: isJsonObject(memory) ? Number(memory["total"] ?? 0) : 0 },
+    Engine: { EngineVersion: "" },
+  };
+}
+
+function resourceOf(value: JsonValue): readonly GenericResource[] {
+  if (!isJsonObject(value)) return [];
+  const { NamedResourceSpec: named, DiscreteResourceSpec: amount } = value;
+  if (isJsonObject(named)) return [{ NamedResourceSpec: { Kind: String(named["Kind"]), Value: String(named["Value"]) } }];
+  return isJsonObject(amount) ? [{ DiscreteResourceSpec: { Kind: String(amount["Kind"]), Value: Number(amount["Value"]) } }] : [];
+}
+
+function textsIn(value: JsonValue | undefined): readonly string[] {
+  return isJsonArray(value) ? value.map(String) : [];
+}
+
+function labelsOf(lines: readonly string[]): Labels {
+  return Object.fromEntries(lines.map((line) => line.split(/=(.*)/s).slice(0, 2)).map(([name = "", value = ""]) => [name, value]));
+}

@@ -1,0 +1,91 @@
+import { type Engine, EngineFault } from "../../../lib/docker-client/index.ts";
+import type { Files, Logger, PrivateFiles } from "../../../lib/platform/index.ts";
+import { passBugs } from "../../../lib/util/assert.ts";
+import { messageOf } from "../../../lib/util/errors.ts";
+import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import { isSwarmId } from "../../../model/index.ts";
+import { isPassing } from "../fault.ts";
+import { LABEL_NODE_ID } from "../names.ts";
+import { isSandbox, objectIn } from "./inspected.ts";
+import { findTaskId } from "./ownership.ts";
+
+export interface FormerNodesOptions {
+  readonly engine: Engine;
+  readonly logger: Logger;
+  readonly nodeId: string;
+  /** The absolute path of the agent's task directory, which identifies the agent on this host. */
+  readonly owner: string;
+  readonly platform: { readonly files: Pick<Files, "read">; readonly privateFiles: PrivateFiles };
+}
+
+/**
+ * Removes the containers that this agent ran under an earlier node ID, for example before its data
+ * directory was emptied.
+ *
+ * Other agents may share the engine, and container labels must match Swarm's. Each node therefore
+ * records its owner next to its secrets, in a tmpfs outside the data directory. The record lasts
+ * until a reboot, which also stops the containers.
+ */
+export class FormerNodes {
+  readonly #options: FormerNodesOptions;
+  #removal: Promise<void> | undefined;
+
+  constructor(options: FormerNodesOptions) {
+    this.#options = options;
+  }
+
+  /** Removes the containers once. Rejects only with transient errors; the next call retries. */
+  removeContainers(): Promise<void> {
+    this.#removal ??= this.#removeAll().catch((error: unknown) => {
+      passBugs(error);
+      if (isPassing(error)) {
+        this.#removal = undefined;
+        throw error;
+      }
+      this.#options.logger.warn("Cannot remove the containers of a former node", { error: messageOf(error) });
+    });
+    return this.#removal;
+  }
+
+  /** Records that the current node belongs to this agent. */
+  async recordOwner(): Promise<void> {
+    const { platform, nodeId, owner } = this.#options;
+    const directory = await this.#directoryOf(nodeId);
+    if (directory !== undefined) await platform.privateFiles.write(`${directory}/owner`, Buffer.from(owner), { mode: 0o600, uid: -1, gid: -1 });
+  }
+
+  async #removeAll(): Promise<void> {
+    const { engine, logger, nodeId, owner, platform } = this.#options;
+    const filters = encodeURIComponent(JSON.stringify({ label: [LABEL_NODE_ID] }));
+    const listed = await engine.list({ method: "GET", path: `/containers/json?all=1&filters=${filters}` });
+    await this.recordOwner();
+    const containers = listed.filter(isJsonObject);
+    for (const formerId of new Set(containers.map(nodeIdOf))) {
+      const directory = formerId === nodeId || !isSwarmId(formerId) ? undefined : await this.#directoryOf(formerId);
+      if (directory === undefined || (await platform.files.read(`${directory}/owner`))?.toString() !== owner) continue;
+      const orphans = containers.filter((container) => nodeIdOf(container) === formerId);
+      logger.info("Removing the containers of a former node of this agent", { node: formerId, containers: orphans.length });
+      await Promise.all(orphans.map((container) => this.#remove(container)));
+      await platform.privateFiles.remove(directory);
+    }
+  }
+
+  async #remove(container: JsonObject): Promise<void> {
+    const { engine } = this.#options;
+    if (!isSandbox(container) && (await findTaskId(engine, container)) === undefined) return;
+    const id = String(container["Id"]);
+    // The forced removal covers a stop that fails.
+    await engine.call({ method: "POST", path: `/containers/${id}/stop` });
+    await engine.ask({ method: "DELETE", path: `/containers/${id}?force=1&v=1` }).catch((error: unknown) => {
+      if (!(error instanceof EngineFault && (error.status === 404 || error.status === 409))) throw error;
+    });
+  }
+
+  #directoryOf(nodeId: string): Promise<string | undefined> {
+    return this.#options.platform.privateFiles.memoryFolder(`kvorum-${nodeId}`);
+  }
+}
+
+function nodeIdOf(container: JsonObject): string {
+  return String(objectIn(container, "Labels")[LABEL_NODE_ID]);
+}

@@ -1,0 +1,130 @@
+import { type Engine, EngineFault } from "../../../lib/docker-client/index.ts";
+import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
+import { unlessAborted } from "../../../lib/util/abort.ts";
+import { passBugs } from "../../../lib/util/assert.ts";
+import { messageOf } from "../../../lib/util/errors.ts";
+import { isJsonObject } from "../../../lib/util/json.ts";
+import { parseJson } from "../../../lib/util/json-parse.ts";
+import type { TaskRow } from "../../../model/index.ts";
+import { isPassing } from "../fault.ts";
+import { PULL_TIMEOUT_MS, REGISTRY_BACKOFF_MS, REGISTRY_TIMEOUT_MS } from "../limits.ts";
+
+export interface ImagesOptions {
+  readonly engine: Engine;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+interface Pull {
+  /** Resolves when the pull has ended, with its error if it failed. */
+  readonly result: Promise<Error | undefined>;
+  /** Set when the registry has served the manifest, which is when the engine starts to respond. */
+  hasStarted: boolean;
+}
+
+/** Pulls the image of each task, so that a tag runs whatever the registry currently serves. */
+export class Images {
+  readonly #options: ImagesOptions;
+  /** Pulls in progress, shared by tasks of the same service version. */
+  readonly #pulls = new Map<string, Pull>();
+  /** By registry: the time until which tasks with a local image do not wait for that registry. */
+  readonly #unresponsiveUntil = new Map<string, number>();
+
+  constructor(options: ImagesOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Pulls an image unless it is pinned by a digest that the engine has. Falls back to the local
+   * image if the pull fails or the registry does not respond. Returns the pull's error if there is
+   * no local image either. Rejects on transient errors and when the signal is aborted.
+   */
+  async pullFor(task: TaskRow, image: string, signal: AbortSignal): Promise<Error | undefined> {
+    const { engine, logger } = this.#options;
+    const inspected = await engine.call({ method: "GET", path: `/images/${encodeURIComponent(image)}/json`, signal });
+    const isLocal = inspected.status === 200;
+    if (isLocal && isPinned(image)) return undefined;
+    const pull = this.#startPull(task, image);
+    const error = await unlessAborted(isLocal ? this.#resultOrTimeout(pull, registryOf(image)) : pull.result, signal);
+    if (error === undefined) return undefined;
+    // A status code comes from the registry; any other transient error comes from the engine.
+    if (isPassing(error) && !(isLocal && error instanceof EngineFault)) throw error;
+    logger.warn(isLocal ? "Cannot pull an image; using the local copy" : "Cannot pull an image", { image, error: error.message });
+    return isLocal ? undefined : error;
+  }
+
+  /** Gives up on a registry that does not respond. The pull continues, for later tasks. */
+  async #resultOrTimeout(pull: Pull, registry: string): Promise<Error | undefined> {
+    const { clock } = this.#options;
+    const timedOut = new Error(`the registry ${registry} is not responding`);
+    for (const [name, until] of this.#unresponsiveUntil) if (until <= clock.now()) this.#unresponsiveUntil.delete(name);
+    if (this.#unresponsiveUntil.has(registry)) return timedOut;
+    const ended = new AbortController();
+    void pull.result.then(() => ended.abort());
+    await pause(clock, REGISTRY_TIMEOUT_MS, ended.signal);
+    if (ended.signal.aborted || pull.hasStarted) return pull.result;
+    this.#unresponsiveUntil.set(registry, clock.now() + REGISTRY_BACKOFF_MS);
+    return timedOut;
+  }
+
+  #startPull({ serviceId, specIndex, spec }: TaskRow, image: string): Pull {
+    // A newer version of the service must not share a pull that began before its image was pushed.
+    const key = `${serviceId} ${specIndex} ${image}`;
+    const shared = this.#pulls.get(key);
+    if (shared !== undefined) return shared;
+    const onResponse = (status: number): void => {
+      if (status >= 400) return;
+      pull.hasStarted = true;
+      this.#unresponsiveUntil.delete(registryOf(image));
+    };
+    const result = this.#pull(image, spec.ContainerSpec?.PullOptions?.RegistryAuth ?? "", onResponse)
+      .then(
+        () => undefined,
+        (error: unknown) => {
+          passBugs(error);
+          return error instanceof Error ? error : new Error(messageOf(error));
+        },
+      )
+      .finally(() => this.#pulls.delete(key));
+    const pull: Pull = { result, hasStarted: false };
+    this.#pulls.set(key, pull);
+    return pull;
+  }
+
+  /** `auth` is the value of `X-Registry-Auth`, or empty. Rejects with the registry's error. */
+  async #pull(image: string, auth: string, onResponse: (status: number) => void): Promise<void> {
+    const { name, tag } = parts(image);
+    const query = new URLSearchParams({ fromImage: name, tag });
+    const headers = auth === "" ? {} : { "X-Registry-Auth": padded(auth) };
+    const answer = await this.#options.engine.ask({ method: "POST", path: `/images/create?${query}`, headers, onResponse, timeoutMs: PULL_TIMEOUT_MS });
+    // The status was sent before the work began: a failure stands in the last lines.
+    for (const line of answer.body.toString("utf8").trim().split("\n").slice(-2)) {
+      const said = line === "" ? undefined : parseJson(line);
+      if (isJsonObject(said) && typeof said["error"] === "string") throw new EngineFault(500, said["error"]);
+    }
+  }
+}
+
+/** Reports whether a reference is a digest or an image ID, whose content cannot change. */
+function isPinned(image: string): boolean {
+  return image.includes("@") || /^(sha256:[0-9a-f]+|[0-9a-f]{64})$/.test(image);
+}
+
+/** Returns the registry of an image. A first component is a host only if it looks like one. */
+function registryOf(image: string): string {
+  return /^([^/]*[.:][^/]*|localhost)\//.exec(image)?.[1] ?? "docker.io";
+}
+
+/** Older engines take credentials without the padding of base 64 for none. */
+function padded(auth: string): string {
+  const bare = auth.replace(/=+$/, "");
+  return bare.padEnd(Math.ceil(bare.length / 4) * 4, "=");
+}
+
+/** The tag, or the digest, apart; `latest` when neither is given: without a tag the engine would fetch all. */
+function parts(image: string): { readonly name: string; readonly tag: string } {
+  const [plain = image, digest] = image.split("@");
+  if (digest !== undefined) return { name: plain, tag: digest };
+  const colon = plain.lastIndexOf(":");
+  return colon > plain.lastIndexOf("/") ? { name: plain.slice(0, colon), tag: plain.slice(colon + 1) } : { name: plain, tag: "latest" };
+}

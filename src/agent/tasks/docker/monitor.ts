@@ -1,0 +1,145 @@
+import { Engine, EngineFault } from "../../../lib/docker-client/index.ts";
+import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
+import { passBugs } from "../../../lib/util/assert.ts";
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
+import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
+import type { Scope } from "../../../lib/util/scope.ts";
+import { DESCRIPTION_INTERVAL_MS, ENGINE_FIRST_PROBE_MS, ENGINE_LOST_MS, ENGINE_PROBE_INTERVAL_MS, ENGINE_PROBE_TIMEOUT_MS } from "../limits.ts";
+
+export interface EngineMonitorOptions {
+  /** The client of the container driver. It is suspended while the engine is unusable. */
+  readonly engine: Engine;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** The responses to `GET /info` and `GET /plugins`. */
+export interface EngineInfo {
+  readonly info: JsonObject;
+  readonly plugins: readonly JsonObject[];
+}
+
+export interface EngineOutage {
+  readonly reason: string;
+  /** The outage has lasted longer than a restart, so the state of the containers is unknown. */
+  readonly isLost: boolean;
+}
+
+/** Probes the Docker Engine. This is the only place that decides whether the engine is usable. */
+export class EngineMonitor {
+  /** Resolves after the first probe, or after `ENGINE_FIRST_PROBE_MS` if that probe hangs. */
+  readonly probed: Promise<void>;
+  readonly #options: EngineMonitorOptions;
+  readonly #client: Engine;
+  readonly #listeners: (() => void)[] = [];
+  #info: EngineInfo | undefined;
+  #infoExpiresAt = 0;
+  #outage: EngineOutage | undefined;
+  #lostTimer: Disposable | undefined;
+
+  constructor(scope: Scope, options: EngineMonitorOptions) {
+    const { engine, clock } = options;
+    this.#options = options;
+    this.#client = scope.use(new Engine(engine.address, clock));
+    const firstProbe = new AbortController();
+    // Pending requests to a hung engine must not delay the agent's shutdown.
+    const stop = (): void => {
+      for (const client of [engine, this.#client]) client.suspend(new KvorumError("unavailable", "The agent is stopping"));
+      this.#lostTimer?.[Symbol.dispose]();
+    };
+    scope.signal.addEventListener("abort", stop, { once: true });
+    this.probed = pause(clock, ENGINE_FIRST_PROBE_MS, firstProbe.signal).then(() => {
+      if (!firstProbe.signal.aborted) this.#setOutage({ reason: `The Docker Engine at ${this.#location} has not responded yet`, isLost: false });
+    });
+    scope.spawn("engine probes", async (signal) => {
+      do {
+        await this.#probe(signal);
+        firstProbe.abort();
+        await pause(clock, ENGINE_PROBE_INTERVAL_MS, signal);
+      } while (!signal.aborted);
+    });
+  }
+
+  /** The most recent description of the engine. It is retained during an outage. */
+  get info(): EngineInfo | undefined {
+    return this.#info;
+  }
+
+  get outage(): EngineOutage | undefined {
+    return this.#outage;
+  }
+
+  /** Calls the listener whenever `outage` changes. */
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  get #location(): string {
+    const { socketPath, url } = this.#client.address;
+    return socketPath ?? url;
+  }
+
+  async #probe(signal: AbortSignal): Promise<void> {
+    const { engine, clock } = this.#options;
+    const startedAt = clock.now();
+    try {
+      await this.#client.ping(ENGINE_PROBE_TIMEOUT_MS);
+      if (this.#outage !== undefined || startedAt >= this.#infoExpiresAt) await this.#readInfo();
+    } catch (error) {
+      passBugs(error);
+      if (!signal.aborted) this.#recordFailure(this.#explain(error), clock.now() - startedAt);
+      return;
+    }
+    if (signal.aborted) return;
+    this.#lostTimer?.[Symbol.dispose]();
+    this.#lostTimer = undefined;
+    engine.resume();
+    this.#setOutage(undefined);
+  }
+
+  async #readInfo(): Promise<void> {
+    const request = { method: "GET", timeoutMs: ENGINE_LOST_MS };
+    const [info, plugins] = await Promise.all([
+      this.#client.object({ ...request, path: "/info" }),
+      // Some engines and socket proxies run containers but do not serve the list of plugins.
+      this.#client.list({ ...request, path: "/plugins" }).catch((error: unknown): readonly JsonValue[] => {
+        if (error instanceof EngineFault) return [];
+        throw error;
+      }),
+    ]);
+    this.#info = { info, plugins: plugins.filter(isJsonObject) };
+    this.#infoExpiresAt = this.#options.clock.now() + DESCRIPTION_INTERVAL_MS;
+  }
+
+  #recordFailure(reason: string, elapsedMs: number): void {
+    const { engine, clock } = this.#options;
+    engine.suspend(new KvorumError("unavailable", reason));
+    // The cap allows another probe if the agent itself was paused during this one.
+    const remainingMs = ENGINE_LOST_MS - Math.min(elapsedMs, ENGINE_PROBE_TIMEOUT_MS);
+    this.#lostTimer ??= clock.after(remainingMs, () => this.#setOutage({ reason: this.#outage?.reason ?? reason, isLost: true }));
+    this.#setOutage({ reason, isLost: this.#outage?.isLost ?? false });
+  }
+
+  #setOutage(outage: EngineOutage | undefined): void {
+    if (deepEqual(outage, this.#outage)) return;
+    const { logger } = this.#options;
+    if (outage === undefined) logger.info("The Docker Engine is available", { engine: this.#location });
+    // A node that never had an engine may be meant for process tasks only.
+    else if (outage.reason !== this.#outage?.reason) logger[this.#info === undefined ? "info" : "warn"]("Cannot run containers", { reason: outage.reason });
+    this.#outage = outage;
+    for (const listener of this.#listeners) listener();
+  }
+
+  #explain(error: unknown): string {
+    const engine = `Docker Engine at ${this.#location}`;
+    if (error instanceof KvorumError && error.code === "timeout") return `The ${engine} is not responding; restart it`;
+    const cause = error instanceof Error ? error.cause : undefined;
+    const code = cause instanceof Error && "code" in cause ? String(cause.code) : "";
+    if (code === "EACCES" || code === "EPERM")
+      return `Permission denied for the ${engine} (${code}); add the agent's user to the docker group and restart the agent`;
+    if (code === "ENOENT") return `There is no ${engine} (${code}); install or start Docker`;
+    if (code !== "") return `Cannot connect to the ${engine} (${code}); start Docker`;
+    return `Cannot use the ${engine}: ${messageOf(error)}`;
+  }
+}

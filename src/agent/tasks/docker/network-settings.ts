@@ -1,0 +1,51 @@
+import { type Engine, EngineFault } from "../../../lib/docker-client/index.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
+import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import { type NetworkRow, OVERLAY_OPTIONS, parseMtuOption } from "../../../model/index.ts";
+import { TaskFault } from "../fault.ts";
+import type { SharedNetworks } from "../ports.ts";
+
+/** Subtracted from the MTU option, so that containers get the same MTU as on an overlay. */
+const VXLAN_OVERHEAD_BYTES = 50;
+
+/**
+ * Returns the driver-specific fields of the engine's `POST /networks/create` for a network of the
+ * cluster. Rejects with a `TaskFault` if this node cannot provide the network.
+ */
+export async function driverSettings(network: NetworkRow, engine: Engine, shared: SharedNetworks | undefined): Promise<JsonObject> {
+  if (network.spec.Driver !== "overlay") return localDriverSettings(network, engine);
+  if (shared === undefined) return bridgeSettings(network);
+  try {
+    return { ...(await shared.settingsOf(network)) };
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    throw new TaskFault(`network ${network.spec.Name} cannot be used on this node: ${error.message}`, { cause: error });
+  }
+}
+
+/** Returns a bridge that stands in for an overlay network on a node that cannot carry one. */
+function bridgeSettings(network: NetworkRow): JsonObject {
+  const mtu = parseMtuOption(network.spec.Options);
+  const configs = network.ipam.Config.map(({ Subnet, Gateway }) => ({
+    ...(Subnet === undefined ? {} : { Subnet }),
+    ...(Gateway === undefined ? {} : { Gateway }),
+  }));
+  const options = typeof mtu === "number" ? { [OVERLAY_OPTIONS.mtu]: String(mtu - VXLAN_OVERHEAD_BYTES) } : {};
+  return { Driver: "bridge", Options: options, IPAM: { Config: configs } };
+}
+
+/** Returns the settings of a network that each node has for itself, such as a macvlan network. */
+async function localDriverSettings({ spec }: NetworkRow, engine: Engine): Promise<JsonObject> {
+  const own = { Driver: spec.Driver || "bridge", Options: spec.Options };
+  const { ConfigFrom = "" } = spec;
+  if (ConfigFrom === "") return own;
+  // The engine's own `ConfigFrom` forbids labels, by which the agent finds its networks again.
+  try {
+    const { Options, IPAM = {}, EnableIPv6 = false } = await engine.object({ method: "GET", path: `/networks/${encodeURIComponent(ConfigFrom)}` });
+    return { ...own, Options: { ...(isJsonObject(Options) ? Options : {}), ...spec.Options }, IPAM, EnableIPv6 };
+  } catch (error) {
+    if (!(error instanceof EngineFault && error.status === 404)) throw error;
+    const remedy = `create it there with docker network create --config-only ${ConfigFrom}`;
+    throw new TaskFault(`network ${spec.Name} needs the configuration network ${ConfigFrom} on this node; ${remedy}`, { cause: error });
+  }
+}

@@ -1,0 +1,50 @@
+import { buffer } from "node:stream/consumers";
+import { pack } from "tar-stream";
+import { type Engine, EngineFault } from "../../../lib/docker-client/index.ts";
+import { type TaskRow, taskName } from "../../../model/index.ts";
+import type { UnownedPayload } from "../payloads.ts";
+
+const MOUNT_POINT = "/.kvorum-files";
+
+interface PayloadWrite {
+  readonly task: TaskRow;
+  /** The task's private directory on the host. */
+  readonly directory: string;
+  readonly payloads: readonly UnownedPayload[];
+}
+
+/**
+ * Has the engine rewrite a task's secrets and configs with their requested owners, which an agent
+ * without root cannot set. The engine extracts an archive into the task's directory through a
+ * temporary container that is never started. The task's own mounts stay read-only.
+ */
+export async function writeThroughEngine(engine: Engine, { task, directory, payloads }: PayloadWrite): Promise<void> {
+  const name = writerName(task.id);
+  const { Image: image = "" } = await engine.object({ method: "GET", path: `/containers/${taskName(task)}/json` });
+  const mounts = [{ Type: "bind", Source: directory, Target: MOUNT_POINT }];
+  const body = { Image: image, Entrypoint: ["none"], HostConfig: { NetworkMode: "none", Mounts: mounts } };
+  const archive = pack();
+  for (const { file, mode, uid, gid, bytes } of payloads) archive.entry({ name: file, mode, uid, gid }, bytes);
+  archive.finalize();
+  await removePayloadWriter(engine, task.id);
+  await engine.ask({ method: "POST", path: `/containers/create?name=${name}`, body });
+  try {
+    const headers = { "Content-Type": "application/x-tar" };
+    await engine.ask({ method: "PUT", path: `/containers/${name}/archive?path=${MOUNT_POINT}`, headers, body: await buffer(archive) });
+  } finally {
+    await removePayloadWriter(engine, task.id);
+  }
+}
+
+/** Removes the temporary container of `writeThroughEngine`, if it exists. */
+export async function removePayloadWriter(engine: Engine, taskId: string): Promise<void> {
+  try {
+    await engine.ask({ method: "DELETE", path: `/containers/${writerName(taskId)}?force=1&v=1` });
+  } catch (error) {
+    if (!(error instanceof EngineFault && error.status === 404)) throw error;
+  }
+}
+
+function writerName(taskId: string): string {
+  return `kvorum-files-${taskId}`;
+}

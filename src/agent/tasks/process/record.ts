@@ -1,0 +1,50 @@
+import type { DetachedProcess, Files } from "../../../lib/platform/index.ts";
+import { isJsonArray, isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
+import { parseJson } from "../../../lib/util/json-parse.ts";
+import type { PortConfig } from "../../../model/index.ts";
+
+/** What has to be known of a process after a restart of the agent. */
+export interface ProcessRecord extends DetachedProcess {
+  readonly ports: readonly PortConfig[];
+  /** Why this agent ended it; empty: it did not. */
+  readonly fault: string;
+}
+
+/** Everything that a task has on this machine, but its secrets and configs: one folder. */
+export class TaskFolder {
+  readonly path: string;
+  readonly #files: Files;
+
+  constructor(files: Files, parent: string, taskId: string) {
+    this.#files = files;
+    this.path = `${parent}/${taskId}`;
+  }
+
+  make(): Promise<void> {
+    return this.#files.makeFolder(this.path, { private: true });
+  }
+
+  remove(): Promise<void> {
+    return this.#files.remove(this.path);
+  }
+
+  async write({ pid, identity, logWriters, ports, fault }: ProcessRecord): Promise<void> {
+    const value = { pid, identity, logWriters, ports: ports.map((port) => ({ ...port }) as JsonObject), fault };
+    await this.#files.replace(`${this.path}/process.json`, Buffer.from(writeJson(value)));
+  }
+
+  /** `undefined`: the task was never started. */
+  async read(): Promise<ProcessRecord | undefined> {
+    const bytes = await this.#files.read(`${this.path}/process.json`);
+    const value = bytes === undefined ? undefined : parseJson(bytes.toString("utf8"));
+    if (!isJsonObject(value)) return undefined;
+    const { ports, logWriters } = value;
+    return {
+      pid: Number(value["pid"]),
+      identity: String(value["identity"]),
+      logWriters: isJsonArray(logWriters) ? logWriters.map(String) : [],
+      ports: isJsonArray(ports) ? (ports as unknown as readonly PortConfig[]) : [],
+      fault: String(value["fault"] ?? ""),
+    };
+  }
+}

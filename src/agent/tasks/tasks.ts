@@ -1,0 +1,239 @@
+import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
+import { unlessAborted } from "../../lib/util/abort.ts";
+import { passBugs } from "../../lib/util/assert.ts";
+import { messageOf } from "../../lib/util/errors.ts";
+import type { Scope } from "../../lib/util/scope.ts";
+import { type Assignments, type TaskRow, type TaskStatus, usedBy } from "../../model/index.ts";
+import { TaskController } from "./controller.ts";
+import { isPassing } from "./fault.ts";
+import { RECONCILE_INTERVAL_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
+import type { Driver, Registrations, RunnerPort, Work } from "./ports.ts";
+import type { Reporter } from "./reporter.ts";
+import { isFinal, isPast, isUnwanted } from "./steps.ts";
+
+export interface TasksOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly port: RunnerPort;
+  readonly registrations: Registrations;
+  readonly reporter: Reporter;
+  readonly drivers: readonly Driver[];
+  /** Which of them runs a task. */
+  driverOf(task: TaskRow): Driver;
+}
+
+interface Running {
+  readonly controller: TaskController;
+  readonly ended: Promise<void>;
+}
+
+/** Runs what the servers give this node. When its scope closes, it lets go of the tasks, and they run on. */
+export class Tasks {
+  readonly #with: TasksOptions;
+  readonly #scope: Scope;
+  readonly #running = new Map<string, Running>();
+  /** Tasks whose records are gone and whose remains are being taken away. */
+  readonly #removing = new Map<string, TaskController>();
+  #usedNetworks: ReadonlySet<string> = new Set();
+  /** The reconciliation in progress, by driver: a hung driver must not hold up the others. */
+  readonly #reconciling = new Map<Driver, Promise<void>>();
+  #told = false;
+  #ending = false;
+
+  constructor(scope: Scope, options: TasksOptions) {
+    this.#with = options;
+    this.#scope = scope;
+    scope.spawn("assignments", (signal) => this.#follow(signal));
+    scope.spawn("task reconciliation", async (signal) => {
+      while (!signal.aborted) {
+        await pause(options.clock, RECONCILE_INTERVAL_MS, signal);
+        this.reconcile();
+      }
+    });
+    scope.defer(() => this.#letGo());
+  }
+
+  /**
+   * Stops and removes all tasks, and starts no others. Does not wait for an unavailable engine:
+   * reconciliation removes its containers when it recovers. Call this before the scope closes.
+   * Returns whether everything was removed.
+   */
+  async removeAll(): Promise<boolean> {
+    this.#ending = true;
+    this.#usedNetworks = new Set();
+    await Promise.all([...this.#running.keys()].map((id) => this.#remove(id)));
+    const results = await Promise.all(this.#with.drivers.map((driver) => this.#until("remove tasks", () => this.#reconcileDriver(driver))));
+    return results.every((isDone) => isDone);
+  }
+
+  /** Starts to bring each driver in line with the assignments, once those are known. */
+  reconcile(): void {
+    if (!(this.#told || this.#ending) || this.#scope.closed) return;
+    const onError = (error: unknown): void => this.#logFailure("reconcile tasks", error);
+    for (const { controller } of this.#running.values()) controller.checkDriver().catch(onError);
+    for (const driver of this.#with.drivers) {
+      if (this.#reconciling.has(driver)) continue;
+      const done = this.#reconcileDriver(driver).catch(onError);
+      this.#reconciling.set(
+        driver,
+        done.finally(() => this.#reconciling.delete(driver)),
+      );
+    }
+  }
+
+  /** Whether none runs or is about to. Nobody knows before the servers have told what there is. */
+  get idle(): boolean {
+    return this.#told && [...this.#running.values()].every(({ controller }) => isFinal(controller.status.state));
+  }
+
+  /** Those that are here, running or not. */
+  all(): readonly TaskRow[] {
+    return [...this.#running.values()].map(({ controller }) => controller.work.task);
+  }
+
+  async #follow(signal: AbortSignal): Promise<void> {
+    const { port, logger, clock } = this.#with;
+    let index = 0;
+    for (let waitMs = RETRY_MIN_MS; !signal.aborted; ) {
+      try {
+        const { value, meta } = await port.assignments(index, signal);
+        if (signal.aborted) return;
+        waitMs = RETRY_MIN_MS;
+        const delta = value.delta?.since === index ? value.delta : undefined;
+        index = meta.index < index ? 0 : meta.index;
+        if (value.node === undefined) {
+          // Nobody says that its tasks are not wanted: the node may be about to be taken in again.
+          await pause(clock, RETRY_MAX_MS, signal);
+          continue;
+        }
+        const isFirst = !this.#told;
+        this.#take(value, delta);
+        if (isFirst) this.reconcile();
+      } catch (error) {
+        if (signal.aborted) return;
+        logger.debug("Cannot learn what to run yet", { error: messageOf(error) });
+        await pause(clock, waitMs, signal);
+        waitMs = Math.min(2 * waitMs, RETRY_MAX_MS);
+      }
+    }
+  }
+
+  /** What is not in the list is not wanted here. `delta` says how it differs from the last one, where that is known. */
+  #take({ tasks, secrets, configs, networks }: Assignments, delta: Assignments["delta"]): void {
+    const assigned = { secrets, configs, networks };
+    for (const task of delta?.tasks ?? tasks) {
+      const known = this.#running.get(task.id);
+      if (known === undefined) this.#begin({ task, assigned });
+      else {
+        known.controller.update({ task, assigned });
+        // A report may have been lost with the leader that took it.
+        if (isPast(known.controller.status.state, task.status.state) && !this.#with.reporter.owes(task.id))
+          this.#with.reporter.status(task.id, known.controller.status);
+      }
+    }
+    for (const id of delta?.removed ?? this.#notAmong(tasks)) void this.#remove(id);
+    this.#told = true;
+    if (delta === undefined || networks.length + this.#usedNetworks.size > 0) this.#usedNetworks = usedBy(tasks).networks;
+    this.#keepNetworks();
+  }
+
+  #notAmong(tasks: readonly TaskRow[]): readonly string[] {
+    const wanted = new Set(tasks.map(({ id }) => id));
+    return [...this.#running.keys()].filter((id) => !wanted.has(id));
+  }
+
+  #keepNetworks(): void {
+    for (const driver of this.#with.drivers) {
+      driver.keepNetworks(this.#usedNetworks).catch((error: unknown) => {
+        passBugs(error);
+        if (!isPassing(error)) this.#with.logger.warn("Cannot remove a network", { error: messageOf(error) });
+      });
+    }
+  }
+
+  #begin(work: Work): void {
+    const { id } = work.task;
+    if (this.#ending || this.#removing.has(id)) return;
+    const { clock, logger, registrations } = this.#with;
+    const driver = this.#with.driverOf(work.task);
+    const onStatus = (status: TaskStatus): void => this.#with.reporter.status(id, status);
+    const waitForSlot = (signal: AbortSignal): Promise<void> => this.#waitForSlot(work.task, driver, signal);
+    const controller = new TaskController(work, { clock, logger, registrations, driver, onStatus, waitForSlot, isInherited: !this.#told });
+    const ended = controller.run().catch((error: unknown) => {
+      passBugs(error);
+      logger.error("Stopped watching a task", { task: id, error: messageOf(error) });
+    });
+    this.#running.set(id, { controller, ended });
+  }
+
+  /**
+   * Waits for predecessors that the planner cannot see: tasks that a restore has erased, leftovers
+   * of an earlier run of the agent, and tasks of a removed service with the same name.
+   */
+  async #waitForSlot(task: TaskRow, driver: Driver, signal: AbortSignal): Promise<void> {
+    // Let the caller finish applying the assignments that contain this task.
+    await Promise.resolve();
+    await unlessAborted(this.#reconciling.get(driver) ?? Promise.resolve(), signal);
+    const occupiesSlot = ({ isLive, work }: TaskController): boolean => isLive && work.task.slot === task.slot && work.task.serviceName === task.serviceName;
+    const isOfRemovedService = ({ controller }: Running): boolean =>
+      controller.work.task.serviceId !== task.serviceId && isUnwanted(controller.work.task.desiredState) && occupiesSlot(controller);
+    while ([...this.#removing.values()].some(occupiesSlot) || [...this.#running.values()].some(isOfRemovedService)) {
+      await pause(this.#with.clock, RETRY_MIN_MS, signal);
+      signal.throwIfAborted();
+    }
+  }
+
+  async #remove(id: string): Promise<void> {
+    const running = this.#running.get(id);
+    if (running === undefined) return;
+    this.#running.delete(id);
+    this.#removing.set(id, running.controller);
+    running.controller.letGo();
+    await running.ended;
+    await this.#until(`remove task ${id}`, () => running.controller.remove());
+    this.#with.reporter.forget(id);
+    this.#removing.delete(id);
+    this.#keepNetworks(); // one that it was the last to use can go now
+  }
+
+  async #reconcileDriver(driver: Driver): Promise<void> {
+    const controllers = [...this.#running.values()].map(({ controller }) => controller);
+    await driver.reconcile?.(controllers.filter(({ status }) => isFinal(status.state)).map(({ work }) => work.task));
+    await this.#removeUnassigned(driver);
+  }
+
+  /** Removes leftover tasks, such as those of an earlier run of the agent, and their networks. */
+  async #removeUnassigned(driver: Driver): Promise<void> {
+    const unassigned = (await driver.existing()).filter((id) => !this.#running.has(id) && !this.#removing.has(id));
+    for (const id of unassigned) this.#with.logger.info("Removing a task that is no longer assigned to this node", { task: id });
+    await Promise.all(unassigned.map((id) => driver.remove(id)));
+    await driver.keepNetworks(this.#usedNetworks);
+  }
+
+  /** Retries until `run` succeeds, and returns `true`. Gives up if the agent stops or leaves. */
+  async #until(action: string, run: () => Promise<void>): Promise<boolean> {
+    for (let waitMs = RETRY_MIN_MS; ; waitMs = Math.min(2 * waitMs, RETRY_MAX_MS)) {
+      try {
+        await run();
+        return true;
+      } catch (error) {
+        if (this.#scope.closed) return false;
+        this.#logFailure(action, error);
+        if (this.#ending && (isPassing(error) || waitMs === RETRY_MAX_MS)) return false;
+        await pause(this.#with.clock, waitMs, this.#scope.signal);
+      }
+    }
+  }
+
+  #logFailure(action: string, error: unknown): void {
+    passBugs(error);
+    // The engine monitor logs an outage once.
+    this.#with.logger[isPassing(error) ? "debug" : "warn"](`Cannot ${action} yet`, { error: messageOf(error) });
+  }
+
+  async #letGo(): Promise<void> {
+    for (const { controller } of this.#running.values()) controller.letGo();
+    await Promise.all([...this.#running.values()].map(({ ended }) => ended));
+    await Promise.all(this.#reconciling.values());
+  }
+}

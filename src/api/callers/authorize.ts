@@ -1,0 +1,94 @@
+import type { IncomingMessage } from "node:http";
+import { type ConnectionOwner, connectionOwner } from "../../lib/platform/index.ts";
+import { unreachable } from "../../lib/util/assert.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { matchesAnySubnet, type Subnet } from "../../lib/util/subnet.ts";
+import { ANONYMOUS_SECRET } from "../../model/index.ts";
+import { findUntrustedSite, type TrustedSites } from "./browser.ts";
+
+/** What a privileged route requires of its caller. Every level excludes untrusted web pages. */
+export type Privilege =
+  /** Nothing more. */
+  | "client"
+  /** Registers health checks. A CORS header of `*` admits every page, as it does in Consul. */
+  | "registration"
+  /** In a restricted swarm, an administrator, unless ACLs deny by default and so decide. */
+  | "admin"
+  /** Like `admin`, but without a token the route would act with the agent's own token. */
+  | "engine"
+  /** Like `admin`, but the route checks no token, so ACLs cannot decide. */
+  | "bootstrap"
+  /** Like `admin`, but also outside a swarm: the route creates or joins one. */
+  | "enroll";
+
+export interface CallerPolicy extends TrustedSites {
+  /** `http_config.allow_admin_from`. */
+  readonly adminNetworks: readonly Subnet[];
+  /** ACLs are enabled with `default_policy = "deny"`. */
+  readonly aclsDenyByDefault: boolean;
+  /** `enable_script_checks`. */
+  readonly runsScriptChecks: boolean;
+  /** False if the cluster is known not to be restricted, which saves identifying the caller. */
+  mayBeRestricted(): boolean;
+  /** Resolves with whether the cluster is restricted. May query the leader. */
+  isRestricted(): Promise<boolean>;
+}
+
+export interface CallerRequest {
+  readonly request: IncomingMessage;
+  readonly privilege: Privilege;
+  /** The ACL token in the request, or empty. */
+  readonly token: string;
+}
+
+/** Rejects with `permission-denied`, naming the cause and the remedy, unless the caller may proceed. */
+export async function authorizeCaller(policy: CallerPolicy, { request, privilege, token }: CallerRequest): Promise<void> {
+  const aclsDecide = policy.aclsDenyByDefault && privilege !== "bootstrap";
+  // A web page cannot know a token, and the route rejects an invalid one.
+  if (aclsDecide && token !== "" && token !== ANONYMOUS_SECRET) return;
+  if (privilege !== "registration" || policy.corsOrigin !== "*") rejectUntrustedSite(policy, request);
+  if (privilege === "client" || privilege === "registration" || (aclsDecide && privilege !== "engine")) return;
+  const reason = await findRejection(policy, request, { always: privilege === "enroll" });
+  if (reason !== undefined) throw new KvorumError("permission-denied", `Permission denied: only root and the agent's user may administer a swarm. ${reason}`);
+}
+
+/** Resolves with whether the caller may administer the cluster, or ACLs decide that instead. */
+export async function isAdministrator(policy: CallerPolicy, request: IncomingMessage): Promise<boolean> {
+  return policy.aclsDenyByDefault || (await findRejection(policy, request, { always: false })) === undefined;
+}
+
+function rejectUntrustedSite(sites: TrustedSites, { headers, socket }: IncomingMessage): void {
+  const site = findUntrustedSite({ headers, isTls: "encrypted" in socket }, sites);
+  if (site === undefined) return;
+  const remedy = "If you trust that site, add its host name to http_config.allowed_hosts";
+  throw new KvorumError("permission-denied", `Permission denied: web pages of ${site} may not use this endpoint. ${remedy}`);
+}
+
+/** Returns why the caller is not an administrator, or `undefined` if it is one or need not be. */
+async function findRejection(policy: CallerPolicy, { socket }: IncomingMessage, { always }: { readonly always: boolean }): Promise<string | undefined> {
+  if (!always && !policy.mayBeRestricted()) return undefined;
+  const { remoteAddress = "" } = socket;
+  const owner = await connectionOwner(socket);
+  const isListed = owner.kind !== "health-check" && matchesAnySubnet(policy.adminNetworks, remoteAddress);
+  const reason = isListed ? undefined : describeUnprivileged(owner, remoteAddress);
+  return reason !== undefined && (always || (await policy.isRestricted())) ? reason : undefined;
+}
+
+function describeUnprivileged(owner: ConnectionOwner, address: string): string | undefined {
+  switch (owner.kind) {
+    // Where users cannot be told apart, all local ones are trusted. The agent logs a warning.
+    case "unsupported":
+    case "privileged":
+      return undefined;
+    case "user":
+      return `This request comes from uid ${owner.uid}: run the command with sudo`;
+    case "remote":
+      return `This request comes from ${address}: run the command on the node itself, or add the address to http_config.allow_admin_from`;
+    case "health-check":
+      return "This request comes from a health check";
+    case "unknown":
+      return "The owner of this connection is not listed in /proc/net: use a unix socket (addresses.http), or set http_config.allow_admin_from";
+    default:
+      return unreachable(owner);
+  }
+}

@@ -1,0 +1,95 @@
+import { METHODS } from "node:http";
+import Router, { type RouterMiddleware } from "@koa/router";
+import type { Middleware } from "koa";
+import { assert } from "../../lib/util/assert.ts";
+import { Call, NodeSource } from "./call.ts";
+import { leavesOut } from "./connections.ts";
+import type { HttpContext } from "./context.ts";
+import { Query } from "./query.ts";
+import { recordRequest } from "./request-log.ts";
+import type { Resolved } from "./resolve.ts";
+import { failed, runCall } from "./run.ts";
+import { appendHeaders, setAnswer, setResponse } from "./send.ts";
+import type { Endpoint } from "./table.ts";
+
+/** The values that middleware stores in `ctx.state`. */
+export interface RequestState {
+  target: Extract<Resolved, { readonly kind: "endpoint" | "other" }>;
+  /** Set on API routes only. */
+  call: Call;
+}
+
+/**
+ * Creates the middleware that routes API requests. A router tests each of its routes against every
+ * request, so each section of the API, such as `/v1/kv`, has a router of its own.
+ */
+export function routeApi(context: HttpContext): RouterMiddleware<RequestState> {
+  const { endpoints } = context.table;
+  const routers = new Map<string, RouterMiddleware<RequestState>>();
+  for (const section of new Set(endpoints.map(({ pattern }) => getSection(pattern)))) {
+    const members = endpoints.filter(({ pattern }) => getSection(pattern) === section);
+    routers.set(section, createRouter(members, context).routes());
+  }
+  return (ctx, next) => {
+    const route = routers.get(getSection(ctx.state.target.path));
+    return route === undefined ? next() : route(ctx, next);
+  };
+}
+
+/** Returns the first two segments of a path. */
+function getSection(path: string): string {
+  const end = path.indexOf("/", path.indexOf("/", 1) + 1);
+  return end <= 0 ? path : path.slice(0, end);
+}
+
+function createRouter(endpoints: readonly Endpoint[], context: HttpContext): Router<RequestState> {
+  const router = new Router<RequestState>({ sensitive: true, strict: true });
+  const parse = parseCall(context);
+  // The first matching route handles the request, so the most specific ones come first.
+  for (const endpoint of endpoints.toSorted((a, b) => b.pattern.length - a.pattern.length)) {
+    const path = endpoint.subtree ? `${endpoint.pattern}{*rest}` : endpoint.pattern;
+    // Every method is routed, because `runCall` applies the access rules before it responds with 405.
+    router.register(path, METHODS, [parse, observeCall(endpoint, context), handleCall(endpoint, context)]);
+  }
+  return router;
+}
+
+function parseCall({ responseOptions }: HttpContext): Middleware<RequestState> {
+  return (ctx, next) => {
+    const { target } = ctx.state;
+    assert(target.kind === "endpoint", "the router and the route table match the same paths");
+    const query = Query.parse(target.rawQuery);
+    if (query === undefined) {
+      appendHeaders(ctx, ["Vary", "Accept-Encoding", ...responseOptions.extraHeaders]);
+      return setResponse(ctx, 500);
+    }
+    ctx.state.call = new Call({ path: target.path, rest: target.rest, query }, new NodeSource(ctx.req, ctx.res));
+    return next();
+  };
+}
+
+function observeCall(endpoint: Endpoint, context: HttpContext): Middleware<RequestState> {
+  return async (ctx, next) => {
+    const startedAt = context.routeContext.platform.clock.now();
+    await next();
+    recordRequest(endpoint, ctx.state.call, ctx.status, startedAt, context);
+  };
+}
+
+function handleCall(endpoint: Endpoint, context: HttpContext): Middleware<RequestState> {
+  const { routeContext, gate } = context;
+  return async (ctx) => {
+    const { call } = ctx.state;
+    leavesOut(ctx.res);
+    const answer = await runCall(endpoint, call, ctx.req, routeContext, gate);
+    const pretty = routeContext.config.alwaysPretty || call.query.has("pretty");
+    try {
+      await setAnswer(ctx, answer, pretty, context);
+    } catch (error) {
+      // For example, the indented JSON exceeds the maximum length of a string.
+      const failure = failed(error, call, routeContext);
+      if (ctx.headerSent) ctx.res.destroy();
+      else await setAnswer(ctx, failure, pretty, context);
+    }
+  };
+}

@@ -1,0 +1,25 @@
+import { byteStringToUtf8, EMPTY_BYTES, utf8ToByteString } from "../../../lib/util/byte-string.ts";
+import { ask, readOptions } from "../reads.ts";
+import type { List } from "./row.ts";
+
+const SEPARATOR = utf8ToByteString("/");
+
+/** The folders and keys of one folder; whoever searches finds all keys below it. */
+export const keys: List = async (call, context) => {
+  const under = call.query.get("under");
+  const separator = call.query.get("search") === "" ? SEPARATOR : EMPTY_BYTES;
+  const { value, meta } = await ask(call, context, "KV.Keys", { prefix: utf8ToByteString(under), separator, options: readOptions(call, context) });
+  const names = value.map(byteStringToUtf8).filter((key) => key !== under);
+  // Folders first, as in any file manager; both in the order of the store.
+  const ordered = [...names.filter((key) => key.endsWith("/")), ...names.filter((key) => !key.endsWith("/"))];
+  return {
+    meta,
+    isSorted: true,
+    rows: ordered.map((key) => ({
+      order: key,
+      status: "none",
+      search: () => key.slice(under.length),
+      shown: () => ({ Key: key, Name: key.slice(under.length) }),
+    })),
+  };
+};

@@ -1,0 +1,75 @@
+import { isOnLostNode, type NodeRow, type ServiceRow, type TaskRow } from "../../../model/index.ts";
+import { ask, readOptions } from "../reads.ts";
+import type { List, ListRow, RowStatus } from "./row.ts";
+
+const ENDED: ReadonlySet<string> = new Set(["complete", "shutdown", "failed", "rejected", "remove", "orphaned"]);
+
+/** Services of the orchestrator with how many of their tasks run. */
+export const deployments: List = async (call, context) => {
+  const options = readOptions(call, context);
+  const tasks = await ask(call, context, "Swarm.Tasks", { options });
+  const services = await ask(call, context, "Swarm.Services", { options: { ...options, minIndex: 0 } });
+  const running = new Map<string, number>();
+  const nodes = await ask(call, context, "Swarm.Nodes", { options: { ...options, minIndex: 0 } });
+  const nodesById = new Map(nodes.value.map((node) => [node.id, node]));
+  for (const task of tasks.value) {
+    const isUp = task.status.state === "running" && task.desiredState === "running" && !isOnLostNode(task, nodesById.get(task.nodeId));
+    if (isUp) running.set(task.serviceId, (running.get(task.serviceId) ?? 0) + 1);
+  }
+  return { rows: services.value.map((service) => deploymentRow(service, running.get(service.id) ?? 0)), meta: tasks.meta };
+};
+
+function deploymentRow({ spec, updateStatus }: ServiceRow, running: number): ListRow {
+  const { Mode, TaskTemplate, Name, Labels } = spec;
+  // Without a number it runs on as many nodes as there are: one that runs will do.
+  const wanted = "Replicated" in Mode ? (Mode.Replicated?.Replicas ?? 1) : undefined;
+  const status: RowStatus = running >= (wanted ?? 1) ? (wanted === 0 ? "none" : "passing") : running > 0 ? "warning" : "critical";
+  const program = [TaskTemplate.ContainerSpec?.Image ?? "", ...(TaskTemplate.ContainerSpec?.Args ?? [])].join(" ");
+  const stack = Labels?.["com.docker.stack.namespace"] ?? "";
+  return {
+    order: Name,
+    status,
+    search: () => `${Name}\n${program}\n${stack}`,
+    shown: () => ({
+      Name,
+      Status: status,
+      Program: program.replace(/@sha256:\w+/, ""),
+      Stack: stack,
+      Mode: Object.keys(Mode)[0] ?? "",
+      Running: running,
+      Wanted: wanted ?? null,
+      Update: updateStatus?.state ?? "",
+    }),
+  };
+}
+
+/** Tasks with their node, and what went wrong; those that have ended come last. */
+export const tasks: List = async (call, context) => {
+  const options = readOptions(call, context);
+  const { value, meta } = await ask(call, context, "Swarm.Tasks", { options });
+  const nodes = await ask(call, context, "Swarm.Nodes", { options: { ...options, minIndex: 0 } });
+  const nodesById = new Map(nodes.value.map((node) => [node.id, node]));
+  const under = call.query.get("under");
+  return { rows: value.filter(({ serviceName }) => under === "" || serviceName === under).map((task) => taskRow(task, nodesById.get(task.nodeId))), meta };
+};
+
+function taskRow(task: TaskRow, nodeRow: NodeRow | undefined): ListRow {
+  const { id, serviceName, slot, status, desiredState, reason } = task;
+  const node = nodeRow?.agentName || (nodeRow?.description?.Hostname ?? "");
+  const isLost = statusOf(status.state, desiredState) === "passing" && isOnLostNode(task, nodeRow);
+  const name = slot === 0 ? `${serviceName}.${node || id}` : `${serviceName}.${slot}`;
+  const why = status.error || (isLost ? "the node is unreachable" : "") || (reason?.kind === "pending" ? reason.message : "");
+  const shown = isLost ? "critical" : statusOf(status.state, desiredState);
+  return {
+    order: `${serviceName}.${String(slot).padStart(6, "0")}`, // the tenth behind the ninth
+    status: shown,
+    search: () => `${name}\n${node}\n${status.state}\n${why}`,
+    shown: () => ({ ID: id, Name: name, Service: serviceName, Status: shown, State: status.state, Desired: desiredState, Node: node, Reason: why }),
+  };
+}
+
+function statusOf(state: string, desired: string): RowStatus {
+  if (desired === "shutdown" || desired === "remove" || state === "complete") return "none";
+  if (state === "running") return "passing";
+  return ENDED.has(state) ? "critical" : "warning";
+}

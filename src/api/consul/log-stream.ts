@@ -1,0 +1,41 @@
+import type { LogLevel, LogLine } from "../../lib/platform/index.ts";
+import type { Live } from "./answer.ts";
+import { DROPPED_LINES_RETRY_MS } from "./limits.ts";
+import type { RouteContext } from "./route.ts";
+
+/**
+ * Streams the agent's log. Logging cannot wait for a slow client, so lines are dropped instead, and
+ * a warning with their number takes their place once the client has caught up.
+ */
+export function streamLog({ log, clock }: RouteContext["platform"], level: LogLevel, format: (line: LogLine) => string): Live {
+  return {
+    listen(sink) {
+      let dropped = 0;
+      let retry: Disposable | undefined;
+      const reportDropped = (): void => {
+        if (dropped === 0) return;
+        const message = "Dropped log lines because the client is reading too slowly";
+        if (sink.write(`${format({ at: clock.wall(), level: "warn", name: "agent.http", message, fields: { dropped } })}\n`)) dropped = 0;
+        else scheduleRetry();
+      };
+      const scheduleRetry = (): void => {
+        retry ??= clock.after(DROPPED_LINES_RETRY_MS, () => {
+          retry = undefined;
+          reportDropped();
+        });
+      };
+      const subscription = log.listen(level, (line) => {
+        reportDropped();
+        if (dropped === 0 && sink.write(`${format(line)}\n`)) return;
+        dropped += 1;
+        scheduleRetry();
+      });
+      return {
+        [Symbol.dispose]: () => {
+          subscription[Symbol.dispose]();
+          retry?.[Symbol.dispose]();
+        },
+      };
+    },
+  };
+}

@@ -1,0 +1,61 @@
+import { REMOTE_EXEC_EVENT } from "../../model/index.ts";
+import type { Privilege } from "../callers/index.ts";
+import type { Call } from "./call.ts";
+import type { Route } from "./route.ts";
+
+/** `undefined`: the route is open to every caller that ACLs allow. */
+type Classifier = (call: Call) => Privilege | undefined;
+
+const open: Classifier = () => undefined;
+const admin: Classifier = () => "admin";
+
+/** Patterns for `METHOD /path`. The first match applies, and a route without one needs `admin`. */
+const RULES: readonly (readonly [RegExp, Classifier])[] = [
+  // The agent sends the requests and runs the programs that a check specifies.
+  [/^PUT \/v1\/agent\/(service|check)\/register$/, () => "registration"],
+  [/ \/v1\/engine\//, classifyEngineCall],
+  [/ \/v1\/event\/fire\//, ({ name }) => (name === REMOTE_EXEC_EVENT ? "admin" : undefined)],
+  [/ \/v1\/internal\/ui\/list\//, ({ name }) => (["services", "nodes", "keys"].includes(name) ? undefined : "admin")],
+  [/ \/v1\/acl\/bootstrap$/, () => "bootstrap"],
+
+  // What applications use. Each read of a watch stream is classified by its own route.
+  [/ \/v1\/(kv|txn|session|catalog|health|query|status|coordinate|event|watch|openapi\.json)(\/|$)/, open],
+  [/ \/v1\/agent\/(self|members|suspicions|metrics|host|journal|maintenance|services?|checks?|health)(\/|$)/, open],
+  [/ \/v1\/internal\/(ui|acl)\//, open],
+  [/ \/v1\/acl\/(login|logout|replication|token\/self)$/, open],
+  // What monitoring uses.
+  [/^GET \/v1\/operator\/(raft|autopilot)\/|^GET \/v1\/operator\/kvorum\/raft$/, open],
+  // The service mesh routes have constant responses.
+  [/ \/v1\/(agent\/connect|connect|config|discovery-chain|internal\/federation-states?)(\/|$)/, open],
+];
+
+const classifiers = new WeakMap<Route, Classifier>();
+
+/** Returns the privilege that a call needs, or `undefined` if it needs none. */
+export function privilegeOf(route: Route, call: Call): Privilege | undefined {
+  let classify = classifiers.get(route);
+  if (classify === undefined) {
+    classify = RULES.find(([pattern]) => pattern.test(`${route.method} ${route.path}`))?.[1] ?? admin;
+    classifiers.set(route, classify);
+  }
+  return classify(call);
+}
+
+/** Returns the Engine API path of a call below `/v1/engine`, with its escapes intact. */
+export function enginePathOf({ source }: Call): string {
+  return `/${source.url.replace(/\?.*$/s, "").split("/").slice(3).join("/")}`;
+}
+
+function classifyEngineCall(call: Call): Privilege | undefined {
+  switch (`${call.method} ${enginePathOf(call)}`) {
+    case "GET /info":
+      return undefined;
+    case "POST /swarm/unlock":
+      return "client"; // The unlock key authorizes the request.
+    case "POST /swarm/init":
+    case "POST /swarm/join":
+      return "enroll";
+    default:
+      return "admin";
+  }
+}

@@ -1,0 +1,18 @@
+import { formatAddress } from "../../lib/platform/index.ts";
+import { formatDurationMs } from "../../lib/util/duration.ts";
+import { audit } from "./audit.ts";
+import type { Call } from "./call.ts";
+import type { HttpContext } from "./context.ts";
+import { withoutTokens } from "./hidden.ts";
+import type { Endpoint } from "./table.ts";
+
+/** Records a completed API request in the metrics, the audit log and the debug log. */
+export function recordRequest(endpoint: Endpoint, call: Call, status: number, startedAt: number, { routeContext, timers }: HttpContext): void {
+  const latencyMs = routeContext.platform.clock.now() - startedAt;
+  timers.observe(endpoint, call.method, latencyMs);
+  audit(call, status, routeContext);
+  if (routeContext.log.wants?.("debug") !== true) return;
+  const { method, url, remoteAddress, remotePort } = call.source;
+  const from = formatAddress(remoteAddress, remotePort);
+  routeContext.log.debug("Request finished", { method, url: withoutTokens(url), from, latency: formatDurationMs(latencyMs) });
+}

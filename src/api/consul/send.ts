@@ -1,0 +1,123 @@
+import type { ServerResponse } from "node:http";
+import type { Context } from "koa";
+import type { Logger } from "../../lib/platform/index.ts";
+import { passBugs } from "../../lib/util/assert.ts";
+import { type Answer, type Flow, laidOut } from "./answer.ts";
+import { saidAhead } from "./connections.ts";
+import { acceptsGzip, zippedOnce } from "./gzip.ts";
+import { encodeHeaderValue } from "./header-value.ts";
+import { createStreamCompressor, sendLive } from "./live-response.ts";
+import { hasSuccessor } from "./turns.ts";
+
+const EMPTY_BODY = Buffer.alloc(0);
+const HTML_ENTITIES: Readonly<Record<string, string>> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&#34;", "'": "&#39;" };
+
+/** How answers of this server look besides their content. */
+export interface ResponseOptions {
+  /** `http_config.response_headers`, name and value in turn. */
+  readonly extraHeaders: readonly string[];
+}
+
+interface SendContext {
+  readonly responseOptions: ResponseOptions;
+  readonly routeContext: { readonly log: Logger };
+}
+
+/** Sets the response of an API route, indented if `pretty` and compressed if the client accepts gzip. */
+export async function setAnswer(ctx: Context, answer: Answer, pretty: boolean, { responseOptions, routeContext }: SendContext): Promise<void> {
+  let body = laidOut(answer, pretty);
+  const zip = body !== undefined && acceptsGzip(ctx.get("Accept-Encoding"));
+  if (zip && (typeof body === "string" || body instanceof Uint8Array) && body.length > 0) body = await zippedOnce(body);
+  if (zip) ctx.set("Content-Encoding", "gzip");
+  if (answer.contentType !== "") ctx.set("Content-Type", answer.contentType);
+  ctx.set("Vary", "Accept-Encoding");
+  appendHeaders(ctx, answer.headers);
+  appendHeaders(ctx, responseOptions.extraHeaders);
+  if (body === undefined || typeof body === "string" || body instanceof Uint8Array) return setResponse(ctx, answer.status, {}, body);
+  ctx.status = answer.status;
+  if (ctx.res.destroyed) return;
+  // Streams write to the response themselves: they send their headers before the first chunk, and
+  // measure the client's backlog on the socket.
+  ctx.respond = false;
+  writeHead(ctx.res, routeContext.log);
+  ctx.res.write(EMPTY_BODY); // `flushHeaders` would encode the header bytes as UTF-8 a second time.
+  if ("chunks" in body) void sendFlow(body, ctx.res, zip);
+  else sendLive(body, ctx.res, zip);
+}
+
+/** Sets a complete response. Unlike Koa's default, it has no `Content-Type` unless one was set. */
+export function setResponse(ctx: Context, status: number, headers: Record<string, string> = {}, body: string | Uint8Array = EMPTY_BODY): void {
+  ctx.status = status;
+  ctx.set(headers);
+  const hasType = ctx.res.hasHeader("Content-Type");
+  // Always a buffer: Node would write the headers in the encoding of a string body.
+  ctx.body = typeof body === "string" ? Buffer.from(body) : Buffer.from(body.buffer, body.byteOffset, body.byteLength);
+  if (!hasType) ctx.remove("Content-Type");
+}
+
+/** Sets a 301 response that matches Go's: only GET and HEAD get a link in the body. */
+export function setRedirect(ctx: Context, location: string): void {
+  if (ctx.method !== "GET" && ctx.method !== "HEAD") return setResponse(ctx, 301, { Location: location });
+  const href = location.replace(/[&<>"']/g, (character) => HTML_ENTITIES[character] ?? character);
+  setResponse(ctx, 301, { "Content-Type": "text/html; charset=utf-8", Location: location }, `<a href="${href}">Moved Permanently</a>.\n\n`);
+}
+
+/** Adds alternating header names and values to the response. */
+export function appendHeaders(ctx: Context, headers: readonly string[]): void {
+  for (let at = 0; at < headers.length; at += 2) ctx.res.appendHeader(headers[at] ?? "", encodeHeaderValue(headers[at + 1] ?? ""));
+}
+
+/**
+ * Finalizes the status line and headers as Go's server does: `Connection` appears only if it differs
+ * from the protocol's default, and an HTTP/1.0 request gets an HTTP/1.0 response.
+ */
+export function writeHead(response: ServerResponse, log: Logger): void {
+  if (response.headersSent) return;
+  const { socket, httpVersionMinor } = response.req;
+  if (socket.readableEnded && !hasSuccessor(response)) response.shouldKeepAlive = false;
+  if (httpVersionMinor === 1 && response.shouldKeepAlive && !response.hasHeader("Connection")) response.removeHeader("Connection");
+  response.writeHead(response.statusCode);
+  const bytesSent = saidAhead(response);
+  if (httpVersionMinor !== 0 && bytesSent === 0) return;
+  // Node has no public API for changing the status line.
+  if ("_header" in response && typeof response._header === "string") {
+    const head = httpVersionMinor === 0 ? response._header.replace(/^HTTP\/1\.1/, "HTTP/1.0") : response._header;
+    response._header = head.slice(bytesSent);
+  } else {
+    log.warn("Cannot adjust the status line for an HTTP/1.0 or half-closed client on this version of Node");
+    if (bytesSent > 0) response.destroy();
+  }
+}
+
+/** An answer that breaks off in the middle ends its connection: the client must not take half for the whole. */
+async function sendFlow(flow: Flow, response: ServerResponse, zip: boolean): Promise<void> {
+  const out = zip ? createStreamCompressor(response) : response;
+  if (out !== response) out.pipe(response);
+  try {
+    for await (const chunk of flow.chunks) {
+      if (response.destroyed) return;
+      if (!out.write(chunk)) await drained(out, response);
+    }
+    out.end();
+  } catch (error) {
+    breakOff(response, error);
+  }
+}
+
+function breakOff(response: ServerResponse, error: unknown): void {
+  passBugs(error);
+  response.destroy(error instanceof Error ? error : undefined);
+}
+
+/** Until `out` takes more, or the client has gone. */
+function drained(out: NodeJS.WritableStream, response: ServerResponse): Promise<void> {
+  return new Promise((resolve) => {
+    const done = (): void => {
+      out.removeListener("drain", done);
+      response.removeListener("close", done);
+      resolve();
+    };
+    out.once("drain", done);
+    response.once("close", done);
+  });
+}

@@ -1,0 +1,291 @@
+import { isAbsolute, join, relative } from "node:path";
+import type { Files, FileWriter, Logger } from "../../../lib/platform/index.ts";
+import { CorruptError } from "../errors.ts";
+import type { FormatFile } from "../format.ts";
+import { type DataKeys, FILE_BLOCK_BYTES, FILE_HEADER_BYTES, keyNumberOf, plainSizeOf, STORED_BLOCK_BYTES } from "./data-keys.ts";
+import { EncryptingWriter, WatchedWriter } from "./encrypting-writer.ts";
+import { isAgentFile, isEncryptable, isKnownToFormat2, isLeftover, isSetAside, listEncryptable } from "./layout.ts";
+
+const SNAPSHOTS = "raft/snapshots";
+/** Raises the data format to 3, the first in which every file may be encrypted. */
+const ALL_FILES_FORMAT = { logVersion: 2 };
+
+export interface EncryptedFilesOptions {
+  readonly files: Files;
+  readonly folder: string;
+  readonly keys: DataKeys;
+  readonly format: FormatFile;
+  readonly logger: Logger;
+}
+
+interface OpenFile {
+  readonly path: string;
+  readonly keyNumber: number;
+  readonly closed: Promise<void>;
+}
+
+/**
+ * The machine's files, with everything in the data directory encrypted unless `layout.ts` exempts
+ * it. Plaintext files remain readable.
+ */
+export class EncryptedFiles implements Files {
+  readonly #files: Files;
+  readonly #folder: string;
+  readonly #keys: DataKeys;
+  readonly #format: FormatFile;
+  readonly #logger: Logger;
+  readonly #open = new Set<OpenFile>();
+  /** Nobody changes a file while it is written with another key. Snapshots take long, and hold up none but themselves. */
+  readonly #turns = { snapshots: Promise.resolve(), others: Promise.resolve() };
+  /** Settles when the latest re-encrypted file is in place. Each swap replaces the promise. */
+  #lastSwap: Promise<unknown> = Promise.resolve();
+
+  constructor({ files, folder, keys, format, logger }: EncryptedFilesOptions) {
+    this.#files = files;
+    this.#folder = folder;
+    this.#keys = keys;
+    this.#format = format;
+    this.#logger = logger;
+  }
+
+  read(path: string): Promise<Buffer | undefined> {
+    return this.#readOneVersion(async () => {
+      const stored = await this.#files.read(path);
+      if (stored === undefined || !this.#isSecret(path) || keyNumberOf(stored) === 0) return stored;
+      const header = stored.subarray(0, FILE_HEADER_BYTES);
+      return this.#decrypt(path, { header, storedBytes: stored.length, from: 0 }, stored.subarray(FILE_HEADER_BYTES));
+    });
+  }
+
+  readAt(path: string, offset: number, length: number): Promise<Buffer> {
+    return this.#readOneVersion(async () => {
+      const header = await this.#headerOf(path);
+      if (header === undefined) return this.#files.readAt(path, offset, length);
+      const storedBytes = (await this.#files.size(path)) ?? 0;
+      const first = Math.floor(offset / FILE_BLOCK_BYTES);
+      const blocks = Math.ceil((offset + length) / FILE_BLOCK_BYTES) - first;
+      const stored = await this.#files.readAt(path, FILE_HEADER_BYTES + first * STORED_BLOCK_BYTES, blocks * STORED_BLOCK_BYTES);
+      const plain = this.#decrypt(path, { header, storedBytes, from: first }, stored);
+      const start = offset - first * FILE_BLOCK_BYTES;
+      return plain.subarray(start, start + length);
+    });
+  }
+
+  size(path: string): Promise<number | undefined> {
+    return this.#readOneVersion(async () => {
+      const storedBytes = await this.#files.size(path);
+      return storedBytes !== undefined && (await this.#headerOf(path)) !== undefined ? plainSizeOf(storedBytes) : storedBytes;
+    });
+  }
+
+  async create(path: string): Promise<FileWriter> {
+    if (!this.#isSecret(path)) return this.#files.create(path);
+    let onClosed = (): void => undefined;
+    const closed = new Promise<void>((resolve) => {
+      onClosed = resolve;
+    });
+    const open: OpenFile = { path, keyNumber: this.#keys.current, closed };
+    this.#open.add(open);
+    void closed.then(() => this.#open.delete(open));
+    try {
+      return new WatchedWriter(await this.#newFile(path, path), onClosed);
+    } catch (error) {
+      onClosed();
+      throw error;
+    }
+  }
+
+  replace(path: string, content: Uint8Array): Promise<void> {
+    return this.#inTurn(path, async () => {
+      await this.#raiseFormatFor(path);
+      await this.#files.replace(path, this.#encrypted(path, content));
+    });
+  }
+
+  rename(from: string, to: string): Promise<void> {
+    return this.#inTurn(from, () => this.#files.rename(from, to));
+  }
+
+  remove(path: string): Promise<void> {
+    return this.#inTurn(path, () => this.#files.remove(path));
+  }
+
+  makeFolder(path: string, options?: { readonly private?: boolean }): Promise<void> {
+    return this.#files.makeFolder(path, options);
+  }
+
+  list(path: string): Promise<readonly string[]> {
+    return this.#files.list(path);
+  }
+
+  lock(path: string): Promise<AsyncDisposable> {
+    return this.#files.lock(path);
+  }
+
+  /** Rewrites every file that does not have the current key. Stops early if `signal` aborts. */
+  async encryptAnew(signal: AbortSignal): Promise<void> {
+    for (let left = true; left && !signal.aborted; ) {
+      const current = this.#keys.current;
+      await Promise.all([...this.#open].filter(({ keyNumber }) => keyNumber !== current).map(({ closed }) => closed));
+      left = false;
+      for (const name of await listEncryptable(this.#folder)) {
+        if (signal.aborted) return;
+        if (await this.#inTurn(join(this.#folder, name), () => this.#convert(name))) left = true;
+      }
+    }
+  }
+
+  /** Deletes the agent's encrypted files. */
+  async removeEncrypted(): Promise<void> {
+    for (const name of (await listEncryptable(this.#folder)).filter(isAgentFile)) {
+      const path = join(this.#folder, name);
+      if (keyNumberOf(await this.#files.readAt(path, 0, FILE_HEADER_BYTES)) !== 0) await this.remove(path);
+    }
+  }
+
+  /**
+   * Repeats a read that overlapped the swap of a re-encrypted file. A read opens the file several
+   * times, and must not combine the header of one version with the content of another.
+   */
+  async #readOneVersion<T>(read: () => Promise<T>): Promise<T> {
+    for (;;) {
+      const swap = this.#lastSwap;
+      await swap;
+      try {
+        const result = await read();
+        if (swap === this.#lastSwap) return result;
+      } catch (error) {
+        if (swap === this.#lastSwap) throw error;
+      }
+    }
+  }
+
+  /** Brings one file to the current key. Returns whether it was rewritten. */
+  async #convert(name: string): Promise<boolean> {
+    const path = join(this.#folder, name);
+    if ([...this.#open].some((file) => file.path === path)) return false;
+    if (isLeftover(name)) {
+      await this.#files.remove(path);
+      return false;
+    }
+    const keyNumber = await this.#findKeyNumber(name);
+    if (keyNumber === undefined || keyNumber === this.#keys.current) return false;
+    if (isSetAside(name)) {
+      // It would either stay behind in plain text or become unreadable with the old key.
+      this.#logger.warn("Deleting damaged data that was set aside, because the encryption key changed", { file: path });
+      await this.#files.remove(path);
+      return false;
+    }
+    try {
+      await this.#rewrite(path);
+      return true;
+    } catch (error) {
+      await this.#files.remove(`${path}.new`);
+      if (!(error instanceof CorruptError)) throw error;
+      this.#logger.warn("Skipping a file that cannot be decrypted; it is damaged or a copy of another file", { file: path });
+      return false;
+    }
+  }
+
+  /** Returns `undefined` for a file that is gone or belongs to the operator. */
+  async #findKeyNumber(name: string): Promise<number | undefined> {
+    const path = join(this.#folder, name);
+    try {
+      const keyNumber = keyNumberOf(await this.#files.readAt(path, 0, FILE_HEADER_BYTES));
+      return keyNumber !== 0 || isAgentFile(name) ? keyNumber : undefined;
+    } catch (error) {
+      if (isAgentFile(name) && (await this.#files.size(path)) !== undefined) throw error;
+      return undefined;
+    }
+  }
+
+  async #rewrite(path: string): Promise<void> {
+    const sizeBytes = (await this.size(path)) ?? 0;
+    const temporary = `${path}.new`;
+    const writer = await this.#newFile(temporary, path);
+    try {
+      for (let at = 0; at < sizeBytes; at += 4 * FILE_BLOCK_BYTES) await writer.write(await this.readAt(path, at, 4 * FILE_BLOCK_BYTES));
+      await writer.sync();
+    } finally {
+      await writer.close();
+    }
+    const swapped = this.#files.rename(temporary, path);
+    this.#lastSwap = Promise.allSettled([this.#lastSwap, swapped]).then(() => undefined);
+    await swapped;
+  }
+
+  /** Creates a file, encrypted for the path that it is going to have. */
+  async #newFile(path: string, finalPath: string): Promise<FileWriter> {
+    const file = this.#keys.newFile();
+    await this.#raiseFormatFor(finalPath);
+    const writer = await this.#files.create(path);
+    if (file === undefined) return writer;
+    await writer.write(file.header);
+    return new EncryptingWriter(writer, (bytes, isLast) => file.seal(this.#placeOf(finalPath, isLast), bytes));
+  }
+
+  /** Makes older builds refuse the directory before it holds a file that they cannot decrypt. */
+  async #raiseFormatFor(path: string): Promise<void> {
+    if (this.#keys.current !== 0 && this.#isSecret(path) && !isKnownToFormat2(this.#nameOf(path))) await this.#format.update(ALL_FILES_FORMAT);
+  }
+
+  async #headerOf(path: string): Promise<Buffer | undefined> {
+    if (this.#keys.isEmpty || !this.#isSecret(path)) return undefined;
+    const header = await this.#files.readAt(path, 0, FILE_HEADER_BYTES);
+    return keyNumberOf(header) === 0 ? undefined : header;
+  }
+
+  #encrypted(path: string, content: Uint8Array): Uint8Array {
+    const file = this.#isSecret(path) ? this.#keys.newFile() : undefined;
+    if (file === undefined) return content;
+    const parts = [file.header];
+    let at = 0;
+    for (; content.length - at >= FILE_BLOCK_BYTES; at += FILE_BLOCK_BYTES)
+      parts.push(file.seal(this.#placeOf(path, false), content.subarray(at, at + FILE_BLOCK_BYTES)));
+    parts.push(file.seal(this.#placeOf(path, true), content.subarray(at)));
+    return Buffer.concat(parts);
+  }
+
+  /** Decrypts whole blocks, the first of which has the number `from`. */
+  #decrypt(
+    path: string,
+    { header, storedBytes, from }: { readonly header: Buffer; readonly storedBytes: number; readonly from: number },
+    stored: Buffer,
+  ): Buffer {
+    const parts: Buffer[] = [];
+    for (let at = 0, number = from; at < stored.length; at += STORED_BLOCK_BYTES, number++) {
+      const block = stored.subarray(at, at + STORED_BLOCK_BYTES);
+      const isLast = FILE_HEADER_BYTES + number * STORED_BLOCK_BYTES + block.length === storedBytes;
+      const plain = this.#keys.openBlock(header, { place: this.#placeOf(path, isLast), number }, block);
+      if (plain === undefined) throw new CorruptError(path, "it was changed after it was encrypted, or belongs to another place");
+      parts.push(plain);
+    }
+    return parts.length === 1 && parts[0] !== undefined ? parts[0] : Buffer.concat(parts);
+  }
+
+  #isSecret(path: string): boolean {
+    return isEncryptable(this.#nameOf(path));
+  }
+
+  /** A snapshot is written into a folder with a temporary name. */
+  #placeOf(path: string, isLast: boolean): string {
+    return `${this.#nameOf(path).replace("/tmp-", "/")}${isLast ? " end" : ""}`;
+  }
+
+  #nameOf(path: string): string {
+    const name = relative(this.#folder, path);
+    return isAbsolute(name) || name.startsWith("..") ? "" : name.replaceAll("\\", "/");
+  }
+
+  #inTurn<T>(path: string, work: () => Promise<T>): Promise<T> {
+    const name = this.#nameOf(path);
+    if (name === "") return work();
+    const kind = name.startsWith(SNAPSHOTS) ? "snapshots" : "others";
+    const result = this.#turns[kind].then(work);
+    this.#turns[kind] = result.then(
+      () => undefined,
+      () => undefined, // whoever asked for it hears of it
+    );
+    return result;
+  }
+}

@@ -1,0 +1,72 @@
+import { readdir } from "node:fs/promises";
+import { join } from "node:path";
+import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
+
+// All names are relative to the data directory and use forward slashes.
+
+/** Everything that the agent writes into its data directory is encrypted, except for these. */
+const NEVER_ENCRYPTED: readonly RegExp[] = [
+  // Needed before the keys are available.
+  /^(?:format\.json|encryption\.json|node-id|overlay\.json)(?:\.tmp)?$/,
+  /^lock(?:\.|$)/,
+  // The Raft log encrypts each record itself, and the mark is a counter.
+  /^raft\/(?:log(?:\/|$)|synced$)/,
+  // Written or read by the operator.
+  /^(?:acl-bootstrap-reset|raft\/peers\.(?:json|info))$/,
+  // Names and addresses of members, appended line by line.
+  /^serf\/[^/]+\.snapshot(?:\.|$)/,
+  // Process IDs and output of tasks, which outlive the agent and write there themselves.
+  /^tasks(?:\/|$)/,
+];
+
+/**
+ * Operators keep their own files in the data directory too, such as logs, certificates or the key
+ * file. An existing plaintext file is therefore encrypted in place only if it matches this pattern.
+ */
+const AGENT_FILE =
+  /^(?:(?:raft|serf|services|checks|watches)\/|(?:acl-tokens\.json|auto-config\.json|swarm\.json|traffic|restore-[0-9a-f-]{36})(?:\.tmp|\.new)?$)/;
+
+/** The files that builds of data format 2 can decrypt. */
+const FORMAT_2_FILE = /^(?:(?:raft|serf|services|checks)\/|(?:acl-tokens\.json|swarm\.json|traffic|restore-[0-9a-f-]{36})$)/;
+
+export function isEncryptable(name: string): boolean {
+  return name !== "" && !NEVER_ENCRYPTED.some((pattern) => pattern.test(name));
+}
+
+export function isAgentFile(name: string): boolean {
+  return AGENT_FILE.test(name);
+}
+
+export function isKnownToFormat2(name: string): boolean {
+  return FORMAT_2_FILE.test(name);
+}
+
+/** Reports whether a file is a temporary one that a killed process left behind. */
+export function isLeftover(name: string): boolean {
+  return isAgentFile(name) && /\.(?:tmp|new)$/.test(name);
+}
+
+/** Reports whether a file is damaged data that was set aside for inspection. */
+export function isSetAside(name: string): boolean {
+  return /^raft\/(?:torn-|snapshots\/damaged-)/.test(name);
+}
+
+/** Lists the regular files that can be encrypted, without following links. Rejects with `disk`. */
+export async function listEncryptable(dataDir: string, parent = ""): Promise<readonly string[]> {
+  const path = join(dataDir, parent);
+  const entries = await readdir(path, { withFileTypes: true }).catch((error: NodeJS.ErrnoException) => {
+    // A foreign directory such as lost+found may be unreadable.
+    if (error.code === "ENOENT" || (parent !== "" && !isAgentFile(parent))) return [];
+    throw new KvorumError("disk", `Cannot list "${path}": ${messageOf(error)}`, { cause: error });
+  });
+  const names: string[] = [];
+  for (const entry of entries) {
+    const name = parent + entry.name;
+    if (!isEncryptable(name)) continue;
+    if (entry.isFile()) names.push(name);
+    // Operators link the agent's directories to other disks.
+    else if (entry.isDirectory() || (parent === "" && isAgentFile(`${name}/`)) || name === "raft/snapshots")
+      for (const child of await listEncryptable(dataDir, `${name}/`)) names.push(child);
+  }
+  return names;
+}

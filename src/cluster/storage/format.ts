@@ -1,0 +1,80 @@
+import { join } from "node:path";
+import type { Files } from "../../lib/platform/index.ts";
+import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { CorruptError } from "./errors.ts";
+
+/**
+ * The numbers in `format.json`. A build refuses a data directory whose number it does not know.
+ *
+ * - 1: log versions 0 and 1, in plain text.
+ * - 2: the same, encrypted.
+ * - From 3: the log version plus one. The field `encrypted` records encryption.
+ */
+const PLAIN_FORMAT = 1;
+const ENCRYPTED_FORMAT = 2;
+export const NEWEST_FORMAT = 3;
+
+export interface Format {
+  /** The data directory holds no data newer than this log version. */
+  readonly logVersion: number;
+  readonly encrypted: boolean;
+}
+
+/** A new data directory can be opened by every build, until it stores something newer. */
+const INITIAL_FORMAT: Format = { logVersion: 1, encrypted: false };
+
+/** The file `format.json`. Updates are serialized, so a process needs one instance per directory. */
+export class FormatFile {
+  readonly path: string;
+  readonly #files: Files;
+  readonly #directory: string;
+  #lastUpdate: Promise<void> = Promise.resolve();
+
+  constructor(files: Files, directory: string) {
+    this.#files = files;
+    this.#directory = directory;
+    this.path = join(directory, "format.json");
+  }
+
+  /** Returns `undefined` if the file is missing. Rejects with `disk` for a newer format. */
+  async read(): Promise<Format | undefined> {
+    const content = await this.#files.read(this.path);
+    if (content === undefined) return undefined;
+    const { version, encrypted } = this.#parse(content);
+    if (version > NEWEST_FORMAT) {
+      throw new KvorumError(
+        "disk",
+        `Cannot open data directory "${this.#directory}": format ${version} is newer than ${NEWEST_FORMAT}. Run the newer version of Kvorum that wrote it`,
+      );
+    }
+    if (version > ENCRYPTED_FORMAT) return { logVersion: version - 1, encrypted };
+    return { ...INITIAL_FORMAT, encrypted: version === ENCRYPTED_FORMAT };
+  }
+
+  /** Writes the file durably, creating it if necessary. The log version never falls. */
+  update(change: Partial<Format> = {}): Promise<void> {
+    const done = this.#lastUpdate.then(async () => {
+      const stored = await this.read();
+      const before = stored ?? INITIAL_FORMAT;
+      const logVersion = Math.max(before.logVersion, change.logVersion ?? 0);
+      const encrypted = change.encrypted ?? before.encrypted;
+      if (stored?.logVersion === logVersion && stored.encrypted === encrypted) return;
+      const json = logVersion > INITIAL_FORMAT.logVersion ? { version: logVersion + 1, encrypted } : { version: encrypted ? ENCRYPTED_FORMAT : PLAIN_FORMAT };
+      await this.#files.replace(this.path, Buffer.from(`${JSON.stringify(json)}\n`));
+    });
+    this.#lastUpdate = done.catch(() => undefined); // The caller handles the error.
+    return done;
+  }
+
+  #parse(content: Buffer): { readonly version: number; readonly encrypted: boolean } {
+    let json: unknown;
+    try {
+      json = JSON.parse(content.toString("utf8"));
+    } catch (error) {
+      throw new CorruptError(this.path, messageOf(error), { cause: error });
+    }
+    const { version, encrypted } = (json ?? {}) as { readonly version?: unknown; readonly encrypted?: unknown };
+    if (typeof version !== "number" || !Number.isSafeInteger(version) || version < 1) throw new CorruptError(this.path, "it names no version");
+    return { version, encrypted: encrypted === true };
+  }
+}

@@ -1,0 +1,128 @@
+import { type Clock, describeProcess, pause, realPlatform } from "../../lib/platform/index.ts";
+import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { asPromise } from "../../lib/util/later.ts";
+import { Scope } from "../../lib/util/scope.ts";
+import { thisHost } from "../config/index.ts";
+import { type AgentProcess, startAgentProcess } from "../lifecycle/index.ts";
+import { metricOptions, type RunningAgent } from "../roles/index.ts";
+import { Client } from "./client.ts";
+import { type LoadedConfig, loadConfig, loadedOf, readAgain, withFreePorts } from "./config.ts";
+import type { Agent, AgentOptions, ClientRequest } from "./types.ts";
+
+/** How often other free ports are tried when somebody took one meanwhile. */
+const PORT_TRIES = 5;
+/** How long the start of an agent that leads alone waits until it is in the catalog, and how often it looks. */
+const CATALOG_WAIT_MS = 5_000;
+const CATALOG_LOOK_MS = 10;
+
+/**
+ * Starts an agent inside this program. It takes no signals and prints nothing. Rejects with a `KvorumError` (`config`, `disk`, `corrupt`, or
+ * `unavailable` for an address in use) and leaves nothing running then.
+ */
+export async function startAgent({ config, log = () => undefined }: AgentOptions = {}): Promise<Agent> {
+  let loaded = loadedOf(config ?? (await loadConfig({ dev: true })));
+  for (let tries = 1; ; tries += 1) {
+    try {
+      return await start(loaded, log);
+    } catch (error) {
+      const inUse = error instanceof KvorumError && error.code === "unavailable";
+      if (!inUse || tries === PORT_TRIES || Object.keys(loaded.free).length === 0) throw error;
+      loaded = await withFreePorts(loaded.request);
+    }
+  }
+}
+
+async function start(loaded: LoadedConfig, log: (line: string) => void): Promise<Agent> {
+  const { runtime } = loaded;
+  const scope = new Scope((name, error) => log(`${name}: ${messageOf(error)}`));
+  try {
+    const { signals: _, ...platform } = realPlatform(scope, {
+      log: { level: runtime.log.level, json: runtime.log.json, write: (text) => log(text.trimEnd()) },
+      metrics: metricOptions(runtime),
+    });
+    for (const warning of runtime.warnings) platform.log.logger.warn(warning);
+    const running = scope.use(
+      await startAgentProcess({
+        platform,
+        readConfig: (override) => readAgain(loaded, override),
+        dataDir: runtime.dataDir,
+        dataKeyFile: runtime.dataKeyFile,
+        engine: runtime.engine,
+        interfaces: thisHost.interfaces,
+        environment: describeProcess(),
+      }),
+    );
+    if (runtime.server && (runtime.devMode || runtime.bootstrap)) await inCatalog(running.agent, platform.clock);
+    return new EmbeddedAgent(running, scope);
+  } catch (error) {
+    await scope[Symbol.asyncDispose]();
+    throw error;
+  }
+}
+
+/** Waits until the node is in the catalog with its health: before that it can have no sessions, and no locks. An agent that leads alone needs a moment for it. */
+async function inCatalog({ ownBackend, name }: RunningAgent, clock: Clock): Promise<void> {
+  const options = { datacenter: "", token: "", consistency: "stale", maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" } as const;
+  for (const until = clock.now() + CATALOG_WAIT_MS; clock.now() < until; ) {
+    const checks = await asPromise(() => ownBackend.call("Health.Node", { node: name, options })).catch(() => undefined);
+    if (checks?.value.some(({ checkId }) => checkId === "serfHealth") === true) return;
+    await pause(clock, CATALOG_LOOK_MS);
+  }
+}
+
+class EmbeddedAgent implements Agent {
+  readonly #process: AgentProcess;
+  readonly stopped: Promise<void>;
+
+  constructor(running: AgentProcess, scope: Scope) {
+    this.#process = running;
+    this.stopped = running.stopped.then(() => scope[Symbol.asyncDispose]());
+  }
+
+  /** The agent is replaced when the process joins or leaves a swarm. */
+  get #running(): RunningAgent {
+    return this.#process.agent;
+  }
+
+  get id(): string {
+    return this.#running.id;
+  }
+
+  get name(): string {
+    return this.#running.name;
+  }
+
+  get datacenter(): string {
+    return this.#running.datacenter;
+  }
+
+  get httpAddress(): string {
+    return this.#running.httpAddresses[0] ?? "";
+  }
+
+  get dnsAddress(): string {
+    return this.#running.dnsAddresses[0] ?? "";
+  }
+
+  get gossipAddress(): string {
+    return this.#running.config.gossip.lan?.advertise ?? "";
+  }
+
+  client(options: ClientRequest = {}): Client {
+    if (this.httpAddress === "") throw new KvorumError("config", "The agent has no HTTP API: ports.http is off");
+    return new Client({ ...options, address: this.httpAddress });
+  }
+
+  leave(): Promise<void> {
+    return this.#running.leave().then(() => this.stopped);
+  }
+
+  reload(): Promise<void> {
+    return this.#running.reload();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#running[Symbol.asyncDispose]();
+    await this.stopped;
+  }
+}

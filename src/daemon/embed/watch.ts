@@ -1,0 +1,64 @@
+import { nothingLeft, Parameters, takeCommon, takePlan, WatchCore, type WatchEvent } from "../../agent/watch/index.ts";
+import { type Client, pause, readBlocking } from "../../api/client/index.ts";
+import { unreachable } from "../../lib/util/assert.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import type { JsonValue } from "../../lib/util/json.ts";
+
+/** What to watch, with the parameters of `kvorum watch`. */
+export type WatchRequest = {
+  readonly datacenter?: string;
+  /** Any server may answer, also one that lags behind. */
+  readonly stale?: boolean;
+} & (
+  | { readonly type: "key"; readonly key: string }
+  | { readonly type: "keyprefix"; readonly prefix: string }
+  | { readonly type: "services" | "nodes" }
+  | { readonly type: "service"; readonly service: string; readonly tag?: string | readonly string[]; readonly passingonly?: boolean }
+  | { readonly type: "checks"; readonly service?: string; readonly state?: string }
+  | { readonly type: "event"; readonly name?: string }
+);
+
+/**
+ * What is there, then what is there after each change, until `signal` is aborted. Rejects when the first question fails; later ones are asked again,
+ * since agents restart. Throws `KvorumError` of code `config` for a request that makes no sense.
+ */
+export async function* watch(
+  client: Client,
+  request: WatchRequest,
+  signal: AbortSignal = new AbortController().signal,
+): AsyncGenerator<JsonValue, void, undefined> {
+  const from = new Parameters({ ...request });
+  const plan = takePlan(from, takeCommon(from));
+  nothingLeft(from);
+  const core = new WatchCore({ plan, digest: (text) => text, seen: undefined, fireAtStart: true });
+  let answered = false;
+  let event: WatchEvent = { kind: "begin" };
+  while (!signal.aborted) {
+    for (const effect of core.step(event)) {
+      switch (effect.kind) {
+        case "ask":
+          try {
+            event = { kind: "answered", ...(await readBlocking(client, plan.question, { index: effect.index, signal })) };
+            answered = true;
+          } catch (error) {
+            if (signal.aborted) return;
+            if (!answered || !(error instanceof KvorumError)) throw error;
+            event = { kind: "failed" };
+          }
+          break;
+        case "handle":
+          yield effect.value;
+          event = { kind: "handled" };
+          break;
+        case "wait":
+          await pause(effect.ms, signal);
+          event = { kind: "waited" };
+          break;
+        case "remember":
+          break;
+        default:
+          unreachable(effect);
+      }
+    }
+  }
+}

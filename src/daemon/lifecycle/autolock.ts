@@ -1,0 +1,80 @@
+import type { DataEncryption } from "../../cluster/storage/index.ts";
+import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
+import { passBugs } from "../../lib/util/assert.ts";
+import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { followTables } from "../../orchestrator/index.ts";
+import type { RunningNode } from "../roles/index.ts";
+import { CATCH_UP_POLL_MS, CATCH_UP_TIMEOUT_MS, ENROL_AGAIN_MS } from "./limits.ts";
+import { authorities } from "./node-calls.ts";
+
+export interface AutolockOptions {
+  readonly agent: RunningNode;
+  readonly encryption: DataEncryption;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Aborts when the agent stops. */
+  readonly signal: AbortSignal;
+}
+
+/** Keeps a manager's data directory protected by the unlock key that its cluster shows. */
+export class Autolock implements Disposable {
+  readonly #options: AutolockOptions;
+  readonly #subscription: Disposable;
+  /** While a server replays its log, it passes through keys that the operator has discarded. */
+  #caughtUp = false;
+
+  constructor(options: AutolockOptions) {
+    this.#options = options;
+    this.#subscription = followTables(options.agent.state, ["clusters"], () => {
+      if (this.#caughtUp) void this.#apply();
+    });
+  }
+
+  /** Starts following the cluster's key. Retries until a leader responds or the agent stops. */
+  async follow(): Promise<void> {
+    const { clock, signal } = this.#options;
+    while (!signal.aborted && !(await this.sync())) await pause(clock, ENROL_AGAIN_MS, signal);
+  }
+
+  /**
+   * Waits until this server has the leader's current key and has applied it to the data directory.
+   * Returns false if it could not catch up with a leader. Failures of the disk are logged.
+   */
+  async sync(): Promise<boolean> {
+    const { agent, clock, signal } = this.#options;
+    try {
+      // The index of this read is that of the cluster row, which also holds the unlock key.
+      const { meta } = await authorities(agent.ownBackend, { minIndex: 0, signal });
+      for (const deadline = clock.now() + CATCH_UP_TIMEOUT_MS; agent.state.lastIndex < meta.index; ) {
+        if (signal.aborted || clock.now() > deadline) return false;
+        await pause(clock, CATCH_UP_POLL_MS, signal);
+      }
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      return false;
+    }
+    this.#caughtUp = true;
+    await this.#apply();
+    return true;
+  }
+
+  [Symbol.dispose](): void {
+    this.#subscription[Symbol.dispose]();
+  }
+
+  async #apply(): Promise<void> {
+    const { agent, encryption, logger, signal } = this.#options;
+    const { cluster } = agent.state.swarm.view();
+    if (cluster !== undefined && !signal.aborted) await setUnlockKey(encryption, cluster.unlockKey, logger);
+  }
+}
+
+/** Applies an unlock key, or turns autolock off if it is empty. Logs a failure. */
+export async function setUnlockKey(encryption: DataEncryption, key: string, logger: Logger): Promise<void> {
+  try {
+    await encryption.autolock(key);
+  } catch (error) {
+    passBugs(error);
+    logger.error("Failed to change the key of the data directory; it still opens with the previous key", { error: messageOf(error) });
+  }
+}

@@ -1,0 +1,19 @@
+import type { Backend } from "../../model/index.ts";
+
+const METHODS = { services: "Swarm.Services", tasks: "Swarm.Tasks", nodes: "Swarm.Nodes" } as const;
+
+export interface IndexWait {
+  readonly minIndex: number;
+  readonly maxWaitMs: number;
+  readonly signal: AbortSignal;
+}
+
+/** Resolves with the index of a table of the swarm as soon as it is above `minIndex`, at once when that is 0, or when so long has passed. */
+export async function tableIndex(backend: Backend, table: keyof typeof METHODS, { minIndex, maxWaitMs, signal }: IndexWait): Promise<number> {
+  const options = { datacenter: "", token: "", consistency: "default", maxStaleMs: undefined, filter: "", minIndex, maxWaitMs } as const;
+  const { meta } = await backend.call(METHODS[table], { indexOnly: true, options }, (cancel) => {
+    if (signal.aborted) cancel();
+    else signal.addEventListener("abort", cancel, { once: true });
+  });
+  return meta.index;
+}

@@ -1,0 +1,42 @@
+import { hostname } from "node:os";
+import type { CallerPolicy } from "../../../api/callers/index.ts";
+import { parseCidrs } from "../../../lib/util/subnet.ts";
+import type { Backend, ClusterRow } from "../../../model/index.ts";
+import type { StateStore } from "../../../server/state/index.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
+import type { NodeOptions } from "../options.ts";
+import { aclsDenyByDefault, fetchRestricted } from "./restriction.ts";
+
+/** Builds the policy that the HTTP API and the Engine API share. Only servers have a `state`. */
+export function buildCallerPolicy({ config, swarmState }: NodeOptions, backend: Backend, state?: StateStore): CallerPolicy {
+  const corsHeader = Object.entries(config.http.responseHeaders).find(([name]) => name.toLowerCase() === "access-control-allow-origin");
+  const localCluster = (): ClusterRow | undefined => state?.swarm.cluster().value;
+  let lastKnown: boolean | undefined;
+  return {
+    ownNames: ownNamesOf(config).map(normalizeName),
+    allowedHosts: config.http.allowedHosts.map(normalizeName),
+    corsOrigin: corsHeader?.[1] ?? "",
+    adminNetworks: parseCidrs(config.http.allowAdminFrom),
+    aclsDenyByDefault: aclsDenyByDefault(config),
+    runsScriptChecks: config.agent.remotePrograms,
+    mayBeRestricted: () => swarmState !== undefined || localCluster()?.restricted === true,
+    async isRestricted() {
+      // A locked manager cannot read its state, so it assumes the stricter mode.
+      if (swarmState === "locked" || localCluster()?.restricted === true) return true;
+      lastKnown = (await fetchRestricted(backend)) ?? lastKnown;
+      return lastKnown ?? localCluster() === undefined;
+    },
+  };
+}
+
+/** Returns the names that lead to this agent and that no outside party can register. */
+function ownNamesOf({ nodeName, dns }: RuntimeConfig): readonly string[] {
+  const machine = hostname();
+  const [shortName = machine] = machine.split(".");
+  const domains = [dns.domain, dns.altDomain].filter((domain) => domain !== "");
+  return [nodeName, machine, shortName, `${shortName}.local`, ...domains.map((domain) => `*.${domain}`)];
+}
+
+function normalizeName(name: string): string {
+  return name.toLowerCase().replace(/\.$/, "");
+}

@@ -1,0 +1,145 @@
+import type { PeerGuard, Rpc, RpcPeer } from "../../../cluster/rpc/index.ts";
+import { BACKDATED_MS } from "../../../lib/pki/index.ts";
+import { unreachable } from "../../../lib/util/assert.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
+import { promised, type Soon } from "../../../lib/util/later.ts";
+import { type Backend, type ClusterRow, type MethodName, NO_ASSIGNMENTS, type RequestOf, type ResponseOf } from "../../../model/index.ts";
+import { type StateStore, WatchSet } from "../../../server/state/index.ts";
+import { admin, PEER_RULES, type PeerRule } from "./peer-rules.ts";
+import { fetchRestricted } from "./restriction.ts";
+
+const REMOVED = "This node was removed from the swarm: let it leave, then join with a token";
+const NOT_A_MANAGER =
+  "This node is not a swarm manager. Worker nodes can't be used to view or modify cluster state. Please run this command on a manager node or promote the current node to a manager.";
+
+export interface PeerGuardOptions {
+  readonly state: StateStore;
+  readonly aclsDenyByDefault: boolean;
+  /** Whether peers must present a certificate of the swarm, whose common name is the agent ID. */
+  readonly usesSwarmCertificates: () => boolean;
+}
+
+/** Enforces node roles and removals on a server's RPC port until the result is disposed. */
+export function guardPeers(rpc: Rpc, options: PeerGuardOptions): Disposable {
+  const guard = new SwarmPeerGuard(options);
+  rpc.guard(guard);
+  const { swarm } = options.state;
+  let subscription: Disposable;
+  let known: ClusterRow["removedAgents"];
+  const disconnectRemoved = (): void => {
+    const watch = new WatchSet();
+    const removed = swarm.cluster(watch).value?.removedAgents;
+    subscription = watch.wait(disconnectRemoved);
+    if (removed !== known) rpc.disconnect((peer) => guard.revocationOf(peer) === "revoked", REMOVED);
+    known = removed;
+  };
+  disconnectRemoved();
+  return { [Symbol.dispose]: () => subscription[Symbol.dispose]() };
+}
+
+class SwarmPeerGuard implements PeerGuard {
+  readonly #options: PeerGuardOptions;
+
+  constructor(options: PeerGuardOptions) {
+    this.#options = options;
+  }
+
+  /** A removed worker may still connect, but only to learn of its removal and stop its tasks. */
+  reject(peer: RpcPeer): string | undefined {
+    return peer.hello.purpose !== "client" && this.revocationOf(peer) === "revoked" ? REMOVED : undefined;
+  }
+
+  restrict(backend: Backend, peer: RpcPeer): Backend {
+    return {
+      call: (method, request, onCancel) => {
+        const notice = this.revocationOf(peer) === "revoked" ? this.#removalNotice(method) : undefined;
+        if (notice !== undefined) return notice as ResponseOf<typeof method>;
+        // The leader rejects the admission of a removed node itself, and its state is current.
+        if (method !== "Swarm.Admit") this.#rejectRemoved(peer);
+        const rule: (request: RequestOf<typeof method>) => PeerRule = PEER_RULES[method];
+        return this.#enforce(rule(request), { backend, peer }, () => backend.call(method, request, onCancel));
+      },
+      saveSnapshot: (request) => this.#enforceOnStream({ backend, peer }, () => backend.saveSnapshot(request)),
+      restoreSnapshot: (request) => this.#enforceOnStream({ backend, peer }, () => backend.restoreSnapshot(request)),
+    };
+  }
+
+  /**
+   * Returns `revoked` for a certificate issued before its node was removed. A later certificate
+   * is `reissued`: the node has joined again, and this server has not applied that yet. Such a
+   * manager must be accepted, because it may be the leader that this server has to catch up with.
+   */
+  revocationOf({ certificate }: RpcPeer): "revoked" | "reissued" | undefined {
+    if (certificate === undefined || !this.#options.usesSwarmCertificates()) return undefined;
+    const removedAt = this.#cluster?.removedAgents?.[certificate.name];
+    if (typeof removedAt !== "number") return undefined;
+    return (certificate.validFrom ?? 0) + BACKDATED_MS <= removedAt ? "revoked" : "reissued";
+  }
+
+  get #cluster(): ClusterRow | undefined {
+    return this.#options.state.swarm.cluster().value;
+  }
+
+  #rejectRemoved(peer: RpcPeer): void {
+    const revocation = this.revocationOf(peer);
+    if (revocation !== undefined) throw new KvorumError(revocation === "revoked" ? "permission-denied" : "unavailable", REMOVED);
+  }
+
+  /** Returns the response that reports its removal to a node, for the two methods that have one. */
+  #removalNotice(method: MethodName): ResponseOf<"Swarm.Report" | "Swarm.Assignments"> | undefined {
+    if (method === "Swarm.Report") return { known: false };
+    if (method !== "Swarm.Assignments") return undefined;
+    return { value: NO_ASSIGNMENTS, meta: { index: this.#options.state.lastIndex, lastContactMs: 0, knownLeader: true } };
+  }
+
+  async #enforceOnStream<T>(caller: Caller, run: () => Promise<T>): Promise<T> {
+    this.#rejectRemoved(caller.peer);
+    return promised(this.#enforce(admin(), caller, run));
+  }
+
+  /** Calls `run` if the rule allows it, and throws or rejects otherwise. */
+  #enforce<T>(rule: PeerRule, { backend, peer }: Caller, run: () => Soon<T>): Soon<T> {
+    if (rule.kind === "open") return run();
+    const isCertified = this.#options.usesSwarmCertificates();
+    if (!isCertified && this.#cluster?.restricted !== true) return run();
+    const agentId = isCertified ? peer.certificate?.name : peer.hello.id;
+    switch (rule.kind) {
+      case "agent":
+        if (rule.agentId !== agentId) throw otherNodeError();
+        return run();
+      case "node":
+        this.#requireOwnNode(rule, agentId);
+        return run();
+      case "admin":
+        return this.#options.aclsDenyByDefault ? run() : this.#unlessRestricted(backend, run);
+      case "managers":
+        return this.#unlessRestricted(backend, run);
+      default:
+        return unreachable(rule);
+    }
+  }
+
+  #requireOwnNode({ nodeId, taskId = "", allowsUnknown }: PeerRule & { readonly kind: "node" }, agentId: string | undefined): void {
+    const { nodes, tasks } = this.#options.state.swarm.view();
+    const node = nodes.get(nodeId);
+    if (node === undefined && allowsUnknown) return;
+    // This server may not have applied the admission yet; the caller retries on another one.
+    if (node === undefined) throw new KvorumError("unavailable", `Node ${nodeId} is not known to this server`);
+    if (node.agentId !== agentId || (tasks.get(taskId)?.nodeId ?? nodeId) !== nodeId) throw otherNodeError();
+  }
+
+  async #unlessRestricted<T>(backend: Backend, run: () => Soon<T>): Promise<T> {
+    const isRestricted = this.#cluster?.restricted === true || ((await fetchRestricted(backend)) ?? this.#cluster === undefined);
+    if (isRestricted) throw new KvorumError("permission-denied", NOT_A_MANAGER);
+    return promised(run());
+  }
+}
+
+interface Caller {
+  readonly backend: Backend;
+  readonly peer: RpcPeer;
+}
+
+function otherNodeError(): KvorumError {
+  return new KvorumError("permission-denied", "Permission denied: a worker can act only for its own node");
+}

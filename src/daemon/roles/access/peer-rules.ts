@@ -1,0 +1,119 @@
+import { type EngineRequest, type MethodName, REMOTE_EXEC_EVENT, type RequestOf, USER_EVENT_PREFIX } from "../../../model/index.ts";
+
+/** What a server requires of a worker that calls a method. ACLs apply in addition. */
+export type PeerRule =
+  /** Nothing: applications on every node use the method. */
+  | { readonly kind: "open" }
+  /** In a restricted swarm, ACLs that deny by default, so that a token decides. */
+  | { readonly kind: "admin" }
+  /** A restricted swarm always rejects the call, because the method checks no token. */
+  | { readonly kind: "managers" }
+  /** The call must be about the worker itself. */
+  | { readonly kind: "agent"; readonly agentId: string }
+  /** The call must be about the worker's own node, or about a task on it. */
+  | { readonly kind: "node"; readonly nodeId: string; readonly taskId?: string; readonly allowsUnknown: boolean };
+
+const open = (): PeerRule => ({ kind: "open" });
+export const admin = (): PeerRule => ({ kind: "admin" });
+const managers = (): PeerRule => ({ kind: "managers" });
+const ownNode = ({ nodeId }: { readonly nodeId: string }): PeerRule => ({ kind: "node", nodeId, allowsUnknown: false });
+/** For methods that respond to an unknown node with nothing, from which it learns of its removal. */
+const ownOrUnknownNode = ({ nodeId }: { readonly nodeId: string }): PeerRule => ({ kind: "node", nodeId, allowsUnknown: true });
+
+/** The rule for every method. A method without an entry does not compile. */
+export const PEER_RULES: { readonly [M in MethodName]: (request: RequestOf<M>) => PeerRule } = {
+  "KV.Apply": open,
+  "KV.Get": open,
+  "KV.List": open,
+  "KV.Keys": open,
+  "Session.Create": open,
+  "Session.Destroy": open,
+  "Session.Renew": open,
+  "Session.Get": open,
+  "Session.List": open,
+  "Session.Node": open,
+  "Txn.Apply": open,
+  "Txn.Read": open,
+  "Catalog.Register": open,
+  "Catalog.Deregister": open,
+  "Catalog.Datacenters": open,
+  "Catalog.Nodes": open,
+  "Catalog.Services": open,
+  "Catalog.ServiceNodes": open,
+  "Catalog.NodeServices": open,
+  "Health.Node": open,
+  "Health.Checks": open,
+  "Health.State": open,
+  "Health.ServiceNodes": open,
+  "Health.Instances": open,
+  "Internal.Nodes": open,
+  "Internal.Node": open,
+  "Internal.Services": open,
+  "Coordinate.Update": open,
+  "Coordinate.ListNodes": open,
+  "Coordinate.Node": open,
+  "Coordinate.Datacenters": open,
+  "Query.Create": open,
+  "Query.Update": open,
+  "Query.Delete": open,
+  "Query.Get": open,
+  "Query.List": open,
+  "Query.Resolve": open,
+  "Query.Instances": open,
+  "Query.Execute": open,
+  "Journal.Read": open,
+  "Event.Fire": ({ name }) => (name.startsWith(USER_EVENT_PREFIX) && name !== USER_EVENT_PREFIX + REMOTE_EXEC_EVENT ? open() : admin()),
+
+  "Acl.Self": open,
+  "Acl.Resolve": open,
+  "Acl.Replication": open,
+  "Acl.Login": open,
+  "Acl.Logout": open,
+  "Acl.Read": admin,
+  "Acl.Write": admin,
+  "Acl.Delete": admin,
+  "Acl.Bootstrap": managers,
+  "Acl.Introduce": managers,
+
+  "Swarm.Authorities": open,
+  "Swarm.Restricted": open,
+  "Swarm.Request": ({ request }) => (readsNetworks(request) ? open() : admin()),
+  "Swarm.Services": admin,
+  "Swarm.Tasks": admin,
+  "Swarm.Nodes": admin,
+  "Swarm.TakeLogs": admin,
+  // Nodes with a join token are admitted through a manager's join listener.
+  "Swarm.Admit": ({ admission: { secret, managerAddress, agentId } }) => (secret === "" && managerAddress === "" ? { kind: "agent", agentId } : managers()),
+  "Swarm.Report": ({ report }) => ownOrUnknownNode(report),
+  "Swarm.Assignments": ownOrUnknownNode,
+  "Swarm.JoinVersion": ownOrUnknownNode,
+  "Swarm.Networks": ownNode,
+  "Swarm.RenewToken": ownNode,
+  "Swarm.TellLogs": ownNode,
+  "Swarm.Traffic": ownNode,
+  "Swarm.Attach": ownNode,
+  "Swarm.NameAttached": ownNode,
+  "Swarm.Detach": ownNode,
+  "Swarm.Retire": ({ nodeId, taskId }) => ({ kind: "node", nodeId, taskId, allowsUnknown: false }),
+
+  "Status.Leader": open,
+  "Status.Peers": open,
+  "Status.Server": open,
+  "Status.Pledge": managers,
+
+  "Operator.RaftServers": open,
+  "Operator.RaftConfiguration": open,
+  "Operator.AutopilotGetConfig": open,
+  "Operator.AutopilotHealth": open,
+  "Operator.RaftTrace": admin,
+  "Operator.Keyring": admin,
+  "Operator.RaftRemovePeer": admin,
+  "Operator.RaftAddPeer": admin,
+  "Operator.RaftTransferLeader": admin,
+  "Operator.AutopilotSetConfig": admin,
+};
+
+/** A worker's Engine API looks up swarm networks to list them and to attach containers. */
+function readsNetworks({ method, path }: EngineRequest): boolean {
+  return method === "GET" && /^\/networks(\/[^/]+)?$/.test(path);
+}

@@ -1,0 +1,25 @@
+import { KvorumError } from "../../../lib/util/errors.ts";
+import type { Backend } from "../../../model/index.ts";
+import type { RuntimeConfig } from "../../config/index.ts";
+
+const READ = { datacenter: "", token: "", consistency: "default", maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" } as const;
+
+/** Returns whether ACLs reject every request that no policy allows. */
+export function aclsDenyByDefault({ access }: Pick<RuntimeConfig, "access">): boolean {
+  return access.enabled && access.defaultPolicy === "deny";
+}
+
+/**
+ * Queries the leader for whether the cluster is restricted. A server's own state is not enough to
+ * allow a request, because it is empty or stale after a start. Resolves with `undefined` if no
+ * leader responds.
+ */
+export async function fetchRestricted(backend: Backend): Promise<boolean | undefined> {
+  try {
+    return (await backend.call("Swarm.Restricted", { options: READ })).value;
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    // A cluster cannot be restricted while it has a server that lacks the method.
+    return error.code === "not-found" ? false : undefined;
+  }
+}

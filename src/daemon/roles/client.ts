@@ -1,0 +1,165 @@
+import { Rpc } from "../../cluster/rpc/index.ts";
+import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import type { NodeId } from "../../lib/util/ids.ts";
+import { oneAtATime } from "../../lib/util/one-at-a-time.ts";
+import { Scope } from "../../lib/util/scope.ts";
+import type { Backend } from "../../model/index.ts";
+import { buildCallerPolicy } from "./access/caller-policy.ts";
+import { ownTokenOn } from "./access/tokened.ts";
+import { type AgentIdentity, AgentSecurity } from "./agent-security.ts";
+import { keepRenewedIdentity } from "./auto-config.ts";
+import { agentIdOf, keepIdentity, requestIdentity } from "./identity.ts";
+import { type AgentInterfaces, openInterfaces } from "./interfaces.ts";
+import { beginJoins } from "./joins.ts";
+import { leavePools } from "./leave.ts";
+import { REBALANCE_MS, REBALANCE_SPREAD_MS } from "./limits.ts";
+import { LiveSettings } from "./live.ts";
+import type { NodeOptions, Pools, RunningClient } from "./options.ts";
+import { agentOf } from "./pool-agents.ts";
+import { openPools } from "./pools.ts";
+import { reload } from "./reload.ts";
+import { RemoteBackend } from "./remote-backend.ts";
+import { ServerList } from "./server-list.ts";
+import { Stopping } from "./stopping.ts";
+
+/**
+ * Starts an agent that is no server: it keeps who it is, a pool and an HTTP API, and asks the servers that the pool knows.
+ * Rejects with `config` where gossip is off, since it could find nobody, and as `startNode` does.
+ */
+export async function startClient(options: NodeOptions): Promise<RunningClient> {
+  const { config, platform } = options;
+  const logger = platform.log.logger.named("client");
+  const scope = new Scope((name, error) => logger.error("Task failed", { task: name, error: messageOf(error) }));
+  const stopping = new Stopping(scope, platform.log.logger);
+  stopping.listen(platform.signals, config);
+  try {
+    const id = await agentIdOf(options, scope);
+    stopping.checkpoint();
+    const security = await AgentSecurity.open(config, platform.files, options.identity);
+    const rpc = scope.use(
+      await Rpc.start({ platform, id, name: config.nodeName, datacenter: config.datacenter, bind: "", advertise: "", security: security.current }),
+    );
+    security.attach(rpc);
+    stopping.checkpoint();
+    const live = new LiveSettings(config, platform, rpc);
+    const pools = await openPools({ config, platform, id, rpcAddress: undefined });
+    if (pools === undefined) throw new KvorumError("config", "A client finds its servers by gossip: ports.serf_lan cannot be off");
+    scope.use(pools.lan);
+    stopping.checkpoint();
+    const servers = new ServerList(platform.random);
+    scope.use(follow(pools, servers, options));
+    const remote = new RemoteBackend({
+      rpc,
+      servers,
+      platform,
+      datacenter: config.datacenter,
+      holdMs: config.rpcHoldTimeoutMs,
+      defaultWaitMs: config.defaultQueryTimeMs,
+      nobody: () => new KvorumError("internal", "No known Consul servers"),
+    });
+    const client = describe(options, { id, pools, servers, backend: live.limited(remote), live, stopping, security, rpc });
+    client.opened(await openInterfaces(client, options, scope));
+    stopping.checkpoint();
+    if (config.tls.autoEncrypt)
+      scope.spawn("certificate", (signal) => keepIdentity(client, { clock: platform.clock, logger, store: storeOf(options) }, signal));
+    await beginJoins({ config, platform, pools, scope, giveUp: () => stopping.begin("not-joined") });
+    stopping.checkpoint();
+    stopping.serves({ depart: () => leavePools(pools), reload: () => client.reload(), beforeStop: options.beforeStop });
+    logger.info("Client started", { id, name: config.nodeName, address: pools.lan.address });
+    return client;
+  } catch (error) {
+    throw await stopping.failed(error);
+  }
+}
+
+/** Keeps the list of servers as the pool has them, and now and then in another order, so that clients spread over servers that came back. */
+function follow({ lan }: Pools, servers: ServerList, { config, platform }: NodeOptions): Disposable {
+  const { clock, random } = platform;
+  const look = (): void => {
+    const agents = lan.members().flatMap((member) => agentOf(member, config.datacenter, clock.now()) ?? []);
+    servers.update(agents.filter(({ server, status }) => server && status === "alive"));
+  };
+  let timer: Disposable;
+  const rebalance = (): void => {
+    servers.shuffle();
+    timer = clock.after(REBALANCE_MS + random.int(REBALANCE_SPREAD_MS), rebalance);
+  };
+  timer = clock.after(REBALANCE_MS + random.int(REBALANCE_SPREAD_MS), rebalance);
+  const watch = lan.onMember(look);
+  look();
+  return {
+    [Symbol.dispose]: () => {
+      watch[Symbol.dispose]();
+      timer[Symbol.dispose]();
+    },
+  };
+}
+
+/** An agent that got its settings from the servers starts again with the certificate that it had last. */
+function storeOf({ config, platform }: NodeOptions): (identity: AgentIdentity) => Promise<void> {
+  return async (identity) => {
+    if (config.autoConfig.enabled) await keepRenewedIdentity(platform.files, config.dataDir, identity);
+  };
+}
+
+interface Parts {
+  readonly id: NodeId;
+  readonly pools: Pools;
+  readonly servers: ServerList;
+  readonly backend: Backend;
+  readonly live: LiveSettings;
+  readonly stopping: Stopping;
+  readonly security: AgentSecurity;
+  readonly rpc: Rpc;
+}
+
+function describe(
+  options: NodeOptions,
+  { id, pools, servers, backend, live, stopping, security, rpc }: Parts,
+): RunningClient & { opened(interfaces: AgentInterfaces): void } {
+  let interfaces: AgentInterfaces | undefined;
+  return {
+    id,
+    name: options.config.nodeName,
+    datacenter: options.config.datacenter,
+    get config() {
+      return live.config;
+    },
+    backend,
+    ...ownTokenOn(options.config, backend),
+    callers: buildCallerPolicy(options, backend),
+    pools,
+    knownServers: () => servers.size,
+    get identity() {
+      return security.identity;
+    },
+    identify: (identity) => security.identify(identity),
+    requestIdentity: () => requestIdentity(rpc, servers),
+    get httpAddresses() {
+      return interfaces?.http?.addresses ?? [];
+    },
+    get dnsAddresses() {
+      return interfaces?.dns?.addresses ?? [];
+    },
+    get http() {
+      return interfaces?.http;
+    },
+    get local() {
+      return interfaces?.local;
+    },
+    get access() {
+      return interfaces?.access;
+    },
+    opened(opened) {
+      interfaces = opened;
+    },
+    leave: async () => {
+      await options.beforeStop?.("leave");
+      await leavePools(pools);
+      stopping.begin("left");
+    },
+    reload: oneAtATime(() => reload(options, { live, security, interfaces })),
+    stopped: stopping.stopped,
+    [Symbol.asyncDispose]: () => stopping.stop("asked"),
+  };
+}

@@ -1,0 +1,33 @@
+import type { HttpConfig } from "../../api/consul/index.ts";
+import type { RuntimeConfig } from "../config/index.ts";
+import { consulVersion } from "./version.ts";
+
+/** What each client address may have. */
+export function clientLimits({ limits }: RuntimeConfig): HttpConfig["clientLimits"] {
+  return { connections: limits.httpMaxConnsPerClient, requests: limits.httpMaxRequestsPerClient, bytes: limits.httpMaxBytesPerClient };
+}
+
+/** The HTTP room's part of the configuration. */
+export function httpConfig(config: RuntimeConfig): HttpConfig {
+  return {
+    datacenter: config.datacenter,
+    nodeName: config.nodeName,
+    accessControl: config.access.enabled,
+    version: consulVersion,
+    ui: config.ui.enabled,
+    uiContentPath: config.ui.contentPath,
+    alwaysPretty: config.devMode,
+    responseHeaders: config.http.responseHeaders,
+    blockEndpoints: config.http.blockEndpoints,
+    allowWriteHttpFrom: config.http.allowWriteHttpFrom,
+    clientLimits: clientLimits(config),
+    kvMaxValueBytes: config.limits.kvMaxValueBytes,
+    txnMaxBytes: config.limits.txnMaxReqBytes,
+    defaultQueryTimeMs: config.defaultQueryTimeMs,
+    maxQueryTimeMs: config.maxQueryTimeMs,
+    unixSocket: config.http.unixSocket,
+    disableUnprintableCharFilter: config.http.disableUnprintableCharFilter,
+    translateWanAddrs: config.dns.translateWanAddrs,
+    discoveryMaxStaleMs: config.discoveryMaxStaleMs,
+  };
+}

@@ -1,0 +1,15 @@
+export type { PoolMember } from "../../cluster/gossip/index.ts";
+export { withToken } from "./access/tokened.ts";
+export { type AgentIdentity, SWARM_DOMAIN } from "./agent-security.ts";
+export { type Introduced, introduce } from "./auto-config.ts";
+export { certificateLifeMs } from "./certificate-expiry.ts";
+export { certificateOf, issuedBy, shownIn } from "./certificate-signer.ts";
+export { startClient } from "./client.ts";
+export { openDisk } from "./disk.ts";
+export { metricOptions } from "./metric-options.ts";
+export type { NodeOptions, NodePlatform, OpenedStorage, OpenStorage, RunningAgent, RunningClient, RunningNode, StopReason, StorageRequest } from "./options.ts";
+export { planRecovery, type RecoveryOptions, type RecoveryPlan, recover } from "./recovery.ts";
+export { runRenewalLoop } from "./renewal.ts";
+export { startAgent, startNode } from "./start.ts";
+export { StartEnded } from "./stopping.ts";
+export { consulVersion, version } from "./version.ts";

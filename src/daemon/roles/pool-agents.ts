@@ -1,0 +1,107 @@
+import { type PoolMember, parseServerTags, wanName } from "../../cluster/gossip/index.ts";
+import { type Clock, formatAddress } from "../../lib/platform/index.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { asNodeId } from "../../lib/util/ids.ts";
+import { perObject } from "../../lib/util/per-object.ts";
+import type { Happening } from "../../model/index.ts";
+import type { MemberSource, PoolAgent, Suspicion } from "../../server/index.ts";
+import { MEMBERS_FRESH_MS } from "./limits.ts";
+import type { Pools } from "./options.ts";
+
+/** The LAN pool as a server's source of members: agents of its datacenter, as their tags describe them. Others in the pool are nobody's business. */
+export class PoolAgents implements MemberSource {
+  readonly #pools: Pools;
+  readonly #datacenter: string;
+  readonly #clock: Pick<Clock, "now">;
+  /** For members that have not failed, of which nothing changes with time. */
+  readonly #known: (member: PoolMember) => { readonly agent: PoolAgent | undefined };
+  /** The list as it was made last: with each change in a pool of thousands, several parts of a server look at all of them. */
+  #list: { readonly madeAt: number; readonly from: readonly PoolMember[]; readonly agents: readonly PoolAgent[] } | undefined;
+  /** Whether the list has a member that has failed, and so changes with time. */
+  #hasFailed = false;
+
+  constructor(pools: Pools, datacenter: string, clock: Pick<Clock, "now">) {
+    this.#pools = pools;
+    this.#datacenter = datacenter;
+    this.#clock = clock;
+    this.#known = perObject((member) => ({ agent: agentOf(member, datacenter, 0) }));
+    pools.lan.onMember(() => {
+      this.#list = undefined;
+    });
+  }
+
+  members(): readonly PoolAgent[] {
+    const now = this.#clock.now();
+    if (this.#list === undefined || now - this.#list.madeAt >= MEMBERS_FRESH_MS) {
+      const from = this.#pools.lan.members();
+      const same = this.#list?.from === from && !this.#hasFailed ? this.#list.agents : undefined;
+      this.#hasFailed = false;
+      this.#list = { madeAt: now, from, agents: same ?? from.map((member) => this.#agentOf(member, now)).filter((agent) => agent !== undefined) };
+    }
+    return this.#list.agents;
+  }
+
+  onChange(listener: () => void): Disposable {
+    return this.#pools.lan.onMember(() => listener());
+  }
+
+  suspicions(): readonly Suspicion[] {
+    const now = this.#clock.now();
+    return this.#pools.lan.accusations().map(({ name, sinceMs, accusers }) => ({ name, forMs: now - sinceMs, accusers: accusers.length }));
+  }
+
+  onSuspicion(listener: () => void): Disposable {
+    return this.#pools.lan.onSuspicion(() => listener());
+  }
+
+  onNews(listener: (news: Happening) => void): Disposable {
+    const { lan } = this.#pools;
+    const members = lan.onMember(({ change, member }) => {
+      if (change !== "update") listener({ kind: "member", node: member.name, change: change === "reap" ? "forgotten" : change });
+    });
+    const suspicions = lan.onSuspicion(({ name, accusers }) => listener({ kind: "suspicion", node: name, accusers }));
+    return {
+      [Symbol.dispose]: () => {
+        members[Symbol.dispose]();
+        suspicions[Symbol.dispose]();
+      },
+    };
+  }
+
+  async dismiss(name: string): Promise<void> {
+    const { lan, wan } = this.#pools;
+    await Promise.all([ifKnown(lan.forceLeave(name)), ifKnown(wan?.forceLeave(wanName(name, this.#datacenter)))]);
+  }
+
+  #agentOf(member: PoolMember, now: number): PoolAgent | undefined {
+    this.#hasFailed ||= member.status === "failed";
+    return member.status === "failed" ? agentOf(member, this.#datacenter, now) : this.#known(member).agent;
+  }
+}
+
+/** The agent of a datacenter that a member of its LAN pool is; `undefined` when it is none. */
+export function agentOf(member: PoolMember, datacenter: string, now: number): PoolAgent | undefined {
+  const { name, tags, status, goneSinceMs, ip, port } = member;
+  if (status === "none" || tags.get("dc") !== datacenter) return undefined;
+  const server = parseServerTags(member);
+  if (server === undefined && tags.get("role") !== "node") return undefined;
+  return {
+    id: asNodeId(tags.get("id") ?? ""),
+    name,
+    address: formatAddress(ip, server?.port ?? port),
+    server: server !== undefined,
+    status,
+    failedForMs: status === "failed" && goneSinceMs !== undefined ? Math.max(0, now - goneSinceMs) : 0,
+    version: server?.build ?? "",
+    expect: server?.expect ?? 0,
+    bootstrap: server?.bootstrap ?? false,
+  };
+}
+
+async function ifKnown(leaving: Promise<void> | undefined): Promise<void> {
+  try {
+    await leaving;
+  } catch (error) {
+    if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
+  }
+}

@@ -1,0 +1,37 @@
+import type { Files } from "../../lib/platform/index.ts";
+import { type AccessSettings, deadAfterMs, failedAfterMs, type ServerSettings } from "../../server/index.ts";
+import type { RuntimeConfig } from "../config/index.ts";
+import { resetFile } from "./access/reset-file.ts";
+import { consulVersion } from "./version.ts";
+
+/** The server's part of the configuration. */
+export function serverSettings(
+  config: RuntimeConfig,
+  { id, files, replicationToken }: Pick<ServerSettings, "id"> & { readonly files: Files; readonly replicationToken: () => string },
+): ServerSettings {
+  return {
+    id,
+    nodeName: config.nodeName,
+    datacenter: config.datacenter,
+    version: consulVersion,
+    sessionTtlMinMs: config.sessionTtlMinMs,
+    defaultQueryTimeMs: config.defaultQueryTimeMs,
+    maxQueryTimeMs: config.maxQueryTimeMs,
+    rpcHoldTimeoutMs: config.rpcHoldTimeoutMs,
+    autopilot: config.autopilot,
+    coordinatePeriodMs: config.gossip.coordinates.flushMs,
+    failedAfterMs,
+    deadAfterMs,
+    introductions: config.autoConfig.authorization,
+    journalValues: config.access.journalValues,
+    access: { ...accessSettings(config, files), replicationToken },
+  };
+}
+
+function accessSettings({ access, datacenter, primaryDatacenter, dataDir }: RuntimeConfig, files: Files): AccessSettings {
+  const { enabled, defaultPolicy, enableKeyListPolicy: needsKeyList, enableHostPolicy: needsHost, replicatesTokens, tokens } = access;
+  const primary = replicatesTokens && primaryDatacenter !== datacenter ? primaryDatacenter : undefined;
+  const masterToken = tokens.master === "" || primary !== undefined ? undefined : tokens.master;
+  const reset = dataDir === "" ? undefined : resetFile(files, dataDir);
+  return { enabled, defaultPolicy, needsKeyList, needsHost, datacenter, masterToken, primary, reset };
+}

@@ -1,0 +1,1 @@
+export { consulVersion, version } from "../../model/index.ts";

@@ -1,0 +1,30 @@
+import { KvorumError } from "../util/errors.ts";
+
+export const DEFAULT_DOCKER_HOST = "unix:///var/run/docker.sock";
+
+/** Where a Docker Engine listens: at a socket of this machine, or at a port. */
+export interface EngineAddress {
+  readonly url: string;
+  readonly socketPath: string | undefined;
+}
+
+/** What `DOCKER_HOST` says: `unix://` and a path, or `tcp://` and an address; empty: the usual socket. Throws `unavailable` for anything else. */
+export function engineOf(dockerHost: string): EngineAddress {
+  const [, scheme, rest = ""] = /^(unix|tcp|http):\/\/(.+)$/.exec(dockerHost === "" ? DEFAULT_DOCKER_HOST : dockerHost) ?? [];
+  if (scheme === undefined) throw new KvorumError("unavailable", `Invalid Docker host "${dockerHost}": it begins with neither unix:// nor tcp://`);
+  if (scheme === "unix") return { url: "http://docker", socketPath: rest };
+  const url = `http://${rest.replace(/\/+$/, "")}`;
+  if (!URL.canParse(url)) throw new KvorumError("unavailable", `Invalid Docker host "${dockerHost}": expected tcp://HOST:PORT`);
+  return { url, socketPath: undefined };
+}
+
+/** Returns the reason why `engineOf` rejects a value, or `undefined` if the value is valid. */
+export function validateDockerHost(dockerHost: string): string | undefined {
+  try {
+    engineOf(dockerHost);
+    return undefined;
+  } catch (error) {
+    if (error instanceof KvorumError) return error.message;
+    throw error;
+  }
+}

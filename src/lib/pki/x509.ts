@@ -1,0 +1,140 @@
+import { randomBytes, webcrypto } from "node:crypto";
+import { KvorumError } from "../util/errors.ts";
+import { AUTHORITY_YEARS, BACKDATED_MS } from "./limits.ts";
+import type { Authority, AuthorityFacts, CertificateRequest, Issued, IssueRequest } from "./types.ts";
+import {
+  AuthorityKeyIdentifierExtension,
+  BasicConstraintsExtension,
+  ExtendedKeyUsage,
+  ExtendedKeyUsageExtension,
+  type Extension,
+  KeyUsageFlags,
+  KeyUsagesExtension,
+  PemConverter,
+  Pkcs10CertificateRequest,
+  Pkcs10CertificateRequestGenerator,
+  type PublicKey,
+  SubjectAlternativeNameExtension,
+  SubjectKeyIdentifierExtension,
+  X509Certificate,
+  type X509CertificateCreateWithKeyParams,
+  X509CertificateGenerator,
+} from "./x509-package.ts";
+
+const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
+const YEAR_MS = 365.25 * 86_400_000;
+
+/** Signs a certificate and returns it as PEM. Defaults to a random serial number and ECDSA P-256. */
+export async function signCertificate(template: X509CertificateCreateWithKeyParams): Promise<string> {
+  const certificate = await X509CertificateGenerator.create({ serialNumber: newSerial(), signingAlgorithm: ALGORITHM, ...template });
+  return `${certificate.toString("pem").trim()}\n`;
+}
+
+export async function createAuthority(name: string, now: number): Promise<Authority> {
+  const keys = await newKeys();
+  const subject = [{ CN: [name] }];
+  const certificate = await signCertificate({
+    subject,
+    issuer: subject,
+    notBefore: new Date(now - BACKDATED_MS),
+    notAfter: new Date(now + AUTHORITY_YEARS * YEAR_MS),
+    publicKey: keys.publicKey,
+    signingKey: keys.privateKey,
+    extensions: [...authorityExtensions(1), await SubjectKeyIdentifierExtension.create(keys.publicKey)],
+  });
+  return { certificate, key: await keyPem(keys) };
+}
+
+export async function crossSign({ certificate, key }: Authority, other: Authority, now: number): Promise<string> {
+  const [signer, subject] = [new X509Certificate(certificate), new X509Certificate(other.certificate)];
+  return signCertificate({
+    subject: subject.subjectName,
+    issuer: signer.subjectName,
+    notBefore: new Date(now - BACKDATED_MS),
+    notAfter: signer.notAfter,
+    publicKey: await subject.publicKey.export(),
+    signingKey: await signingKeyOf(key),
+    extensions: [...authorityExtensions(0), ...(await keyIdentifiers(subject.publicKey, signer))],
+  });
+}
+
+export async function issue(authority: Authority, request: IssueRequest): Promise<Issued> {
+  const keys = await newKeys();
+  return { certificate: await certify(authority, keys.publicKey, request), key: await keyPem(keys) };
+}
+
+export async function createRequest(): Promise<CertificateRequest> {
+  const keys = await newKeys();
+  const request = await Pkcs10CertificateRequestGenerator.create({ name: "", keys, signingAlgorithm: ALGORITHM });
+  return { request: request.toString("pem"), key: await keyPem(keys) };
+}
+
+export async function sign(authority: Authority, text: string, request: IssueRequest): Promise<string> {
+  let publicKey: webcrypto.CryptoKey | undefined;
+  try {
+    const asked = new Pkcs10CertificateRequest(text);
+    if (await asked.verify()) publicKey = await asked.publicKey.export();
+  } catch (error) {
+    throw new KvorumError("bad-request", "Cannot read certificate request", { cause: error });
+  }
+  if (publicKey === undefined) throw new KvorumError("bad-request", "Certificate request is not signed with its own key");
+  return certify(authority, publicKey, request);
+}
+
+/** `below`: how many authorities may stand between it and a certificate. */
+function authorityExtensions(below: number): Extension[] {
+  return [new BasicConstraintsExtension(true, below, true), new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true)];
+}
+
+/**
+ * Returns the subject and authority key identifiers (RFC 5280 §4.2.1.1-2). Both are derived from
+ * the public keys, so an issuer certificate that lacks the extension works too.
+ */
+async function keyIdentifiers(subjectKey: PublicKey | webcrypto.CryptoKey, issuer: X509Certificate): Promise<Extension[]> {
+  return [await SubjectKeyIdentifierExtension.create(subjectKey), await AuthorityKeyIdentifierExtension.create(issuer.publicKey)];
+}
+
+function signingKeyOf(key: string): Promise<webcrypto.CryptoKey> {
+  return webcrypto.subtle.importKey("pkcs8", PemConverter.decodeFirst(key), ALGORITHM, false, ["sign"]);
+}
+
+async function certify(authority: Authority, publicKey: webcrypto.CryptoKey, { subject, addresses, now, lifeMs }: IssueRequest): Promise<string> {
+  const issuer = new X509Certificate(authority.certificate);
+  const signingKey = await signingKeyOf(authority.key);
+  return signCertificate({
+    subject: [{ O: [subject.organization] }, { OU: [subject.unit] }, { CN: [subject.commonName] }],
+    issuer: issuer.subjectName,
+    notBefore: new Date(now - BACKDATED_MS),
+    notAfter: new Date(now + lifeMs),
+    publicKey,
+    signingKey,
+    extensions: [
+      new BasicConstraintsExtension(false, undefined, true),
+      new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
+      new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth, ExtendedKeyUsage.clientAuth]),
+      new SubjectAlternativeNameExtension(addresses.map((value) => ({ type: /^[\d.]+$|:/.test(value) ? "ip" : "dns", value }))),
+      ...(await keyIdentifiers(publicKey, issuer)),
+    ],
+  });
+}
+
+export function newKeys(): Promise<webcrypto.CryptoKeyPair> {
+  return webcrypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
+}
+
+/** Positive, as RFC 5280 asks. */
+export function newSerial(): string {
+  const bytes = randomBytes(16);
+  bytes[0] = ((bytes[0] ?? 0) & 0x7f) | 0x01;
+  return bytes.toString("hex");
+}
+
+async function keyPem({ privateKey }: webcrypto.CryptoKeyPair): Promise<string> {
+  return `${PemConverter.encode(await webcrypto.subtle.exportKey("pkcs8", privateKey), PemConverter.PrivateKeyTag).trim()}\n`;
+}
+
+export function describe(certificate: string): AuthorityFacts {
+  const { subjectName, publicKey } = new X509Certificate(certificate);
+  const base64 = (bytes: ArrayBuffer): string => Buffer.from(bytes).toString("base64");
+  return { certificate, subject: base64(subjectName.toArrayBuffer()), publicKey: base64(publicKey.rawData) };
+}

@@ -1,0 +1,53 @@
+import { readFile } from "node:fs/promises";
+import { BadRequestError } from "../util/errors.ts";
+import type { Account, Accounts } from "./outside-ports.ts";
+
+/** Users and groups of this machine, as its files name them. */
+export class RealAccounts implements Accounts {
+  async ownNames(): Promise<readonly string[] | undefined> {
+    const [uid, gid] = [String(process.getuid?.()), String(process.getgid?.())];
+    if (uid === "0") return undefined;
+    const aliases = async (path: string, id: string): Promise<readonly string[]> => {
+      const entries = (await linesOf(path)).filter((fields) => fields[2] === id);
+      return [id, ...entries.map(([name = ""]) => name)];
+    };
+    const [users, groups] = await Promise.all([aliases("/etc/passwd", uid), aliases("/etc/group", gid)]);
+    return users.flatMap((user) => [user, ...groups.map((group) => `${user}:${group}`)]);
+  }
+
+  async find(user: string, groups: readonly string[]): Promise<Account> {
+    const [users, all] = await Promise.all(["/etc/passwd", "/etc/group"].map(linesOf));
+    const [name = "", groupName] = user.split(/:(.*)/s);
+    const known = users?.find((fields) => fields[0] === name) ?? users?.find((fields) => fields[2] === name);
+    const uid = known === undefined ? numberOf(name, "user", "passwd") : Number(known[2]);
+    const groupId = (group: string): number => {
+      const found = all?.find((fields) => fields[0] === group);
+      return found === undefined ? numberOf(group, "group", "group") : Number(found[2]);
+    };
+    const own = all?.filter((fields) => known !== undefined && (fields[3] ?? "").split(",").includes(known[0] ?? "")).map((fields) => Number(fields[2])) ?? [];
+    return {
+      uid,
+      gid: groupName === undefined ? Number(known?.[3] ?? defaultGroup(uid)) : groupId(groupName),
+      groups: [...new Set([...own, ...groups.map(groupId)])],
+      name: known?.[0] ?? name,
+      home: known?.[5] || "/",
+    };
+  }
+}
+
+/** Returns the group of a user without a passwd entry. Docker's 0 is privileged on a host. */
+function defaultGroup(uid: number): number {
+  const nogroup = 65_534;
+  return uid === process.getuid?.() ? (process.getgid?.() ?? nogroup) : nogroup;
+}
+
+/** A number needs no entry. */
+function numberOf(text: string, what: "user" | "group", file: string): number {
+  if (/^\d{1,10}$/.test(text)) return Number(text);
+  throw new BadRequestError(`unable to find ${what} ${text}: no matching entries in ${file} file`);
+}
+
+async function linesOf(path: string): Promise<readonly (readonly string[])[]> {
+  const text = await readFile(path, "utf8").catch(() => ""); // a machine without names has numbers still
+  return text.split("\n").map((line) => line.split(":"));
+}

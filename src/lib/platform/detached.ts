@@ -1,0 +1,224 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { createHash } from "node:crypto";
+import { once } from "node:events";
+import { appendFile, readFile, rm, writeFile } from "node:fs/promises";
+import { constants } from "node:os";
+import { join, resolve } from "node:path";
+import { createInterface } from "node:readline";
+import type { Readable } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
+import { aborted } from "../util/aborted.ts";
+import { KvorumError, messageOf } from "../util/errors.ts";
+import { refuseUnrunnable } from "./executable.ts";
+import { moveToHelperCgroup } from "./limited-groups.ts";
+import { DETACHED_POLL_MS, LOG_DRAIN_MS, TREE_KILL_MS } from "./limits.ts";
+import type { DetachedProcess, DetachedProcesses, DetachedRequest, HeldProcess, SupervisedTask } from "./outside-ports.ts";
+import { describeProcess, isAlive } from "./process-identity.ts";
+import { buildLaunch, DEFAULT_PATH } from "./process-launch.ts";
+import { listProcesses, type ProcessEntry, parentOf, sendSignal } from "./process-table.ts";
+import { supervisorArguments } from "./supervisor-script.ts";
+
+const PIPES = ["output.pipe", "errors.pipe"];
+
+/** Runs programs under a shell supervisor, so that they outlive the agent. */
+export class RealDetachedProcesses implements DetachedProcesses {
+  /** Supervisors that this process started, by identity. */
+  readonly #children = new Map<string, ChildProcess>();
+  /**
+   * Supervisors that this process has seen alive. Only their session IDs are trusted: the ID of a
+   * session that ended while the agent was down may belong to an unrelated daemon by now.
+   */
+  readonly #observed = new Set<string>();
+  /** Exit codes of supervisors, by directory, in case a full disk kept them from writing one. */
+  readonly #exitCodes = new Map<string, number>();
+
+  async start(request: DetachedRequest): Promise<HeldProcess> {
+    const { command, env, workingFolder, folder } = request;
+    const [name = "", ...args] = command;
+    const path = await refuseUnrunnable(name, { path: env["PATH"] ?? DEFAULT_PATH, folder: workingFolder });
+    const launch = await buildLaunch([env["PATH"] === undefined ? path : name, ...args], env, request);
+    await removeFiles(folder, [...PIPES, "pid", "exit"]); // Left by a start that a crash interrupted.
+    await Promise.all(["output", "errors"].map((file) => appendFile(join(folder, file), "")));
+    const child = spawn("/bin/sh", supervisorArguments(resolve(folder), markOf(folder), launch.argv), {
+      detached: true,
+      cwd: workingFolder,
+      env: launch.env,
+      stdio: ["pipe", "pipe", "ignore"],
+    });
+    await once(child, "spawn").catch((error: unknown) => {
+      throw new KvorumError("internal", `Cannot start a process in "${workingFolder}": ${messageOf(error)}`, { cause: error });
+    });
+    child.stdin.on("error", () => undefined); // The supervisor was killed, which `ended` reports.
+    const firstLine = readLine(child.stdout);
+    const pid = child.pid ?? 0;
+    const cancel = (): void => {
+      if (child.exitCode === null && child.signalCode === null && pid > 0) process.kill(-pid, "SIGKILL");
+    };
+    try {
+      const identity = await describeProcess(pid);
+      this.#children.set(identity, child);
+      child.once("exit", (code) => {
+        this.#children.delete(identity);
+        if (code !== null) this.#exitCodes.set(folder, code);
+      });
+      await moveToHelperCgroup(pid);
+      child.stdin.write("prepare\n");
+      const line = await firstLine;
+      if (!line.startsWith("ready ")) throw new KvorumError("internal", `Cannot start the supervisor of the process: ${line || "it exited"}`);
+      const [mainPid = 0, ...writers] = line.split(" ").slice(1).map(Number);
+      await Promise.all([writeFile(join(folder, "pid"), `${mainPid}\n`), removeFiles(folder, PIPES)]);
+      const logWriters = await Promise.all(writers.map(describeProcess));
+      const release = async (): Promise<void> => {
+        this.#observed.add(identity);
+        await new Promise<void>((done) => child.stdin.end("run\n", done));
+      };
+      return { pid, identity, logWriters, mainPid, release, cancel };
+    } catch (error) {
+      cancel();
+      throw error;
+    } finally {
+      child.stdout.destroy();
+      child.unref();
+    }
+  }
+
+  async outcome(folder: string): Promise<{ readonly pid: number; readonly exitCode: number | undefined }> {
+    // Supervisors of earlier versions leave the code in exit.new if the task's PATH has no `mv`.
+    const [pid, exit, unrenamed] = await Promise.all(["pid", "exit", "exit.new"].map((name) => readNumber(join(folder, name))));
+    return { pid: pid ?? 0, exitCode: exit ?? unrenamed ?? this.#exitCodes.get(folder) };
+  }
+
+  forget(folder: string): void {
+    this.#exitCodes.delete(folder);
+  }
+
+  async isAlive({ identity }: DetachedProcess): Promise<boolean> {
+    const alive = await isAlive(identity);
+    if (alive) this.#observed.add(identity);
+    return alive;
+  }
+
+  async isLogging({ identity, logWriters }: DetachedProcess): Promise<boolean> {
+    return (await livePids([identity, ...logWriters])).length > 0;
+  }
+
+  async ended(supervisor: DetachedProcess, signal: AbortSignal): Promise<void> {
+    const child = this.#children.get(supervisor.identity);
+    if (child !== undefined && child.exitCode === null && child.signalCode === null) {
+      await Promise.race([new Promise<void>((done) => child.once("exit", () => done())), aborted(signal)]);
+      return;
+    }
+    // An adopted supervisor is not a child of this process, so it has to be polled.
+    while (!signal.aborted && (await this.isAlive(supervisor))) await sleep(DETACHED_POLL_MS);
+  }
+
+  isSignal(name: string): boolean {
+    return signalNumber(name) !== undefined;
+  }
+
+  async recordStopPolicy({ folder, identity }: SupervisedTask, signal: string, graceMs: number): Promise<void> {
+    await writeFile(join(folder, "stop"), `${signalNumber(signal) ?? constants.signals.SIGTERM} ${Math.ceil(graceMs / 1000)} ${identity}`);
+  }
+
+  async stop(task: SupervisedTask, name: string, deadline: AbortSignal): Promise<void> {
+    const signal = signalNumber(name);
+    if (signal === undefined) throw new KvorumError("bad-request", `Invalid signal: ${name}`);
+    if (!(await this.isAlive(task))) return;
+    const { pid } = await this.outcome(task.folder);
+    if ((await parentOf(pid)) === task.pid) sendSignal(pid, signal);
+    await this.ended(task, deadline);
+    if (deadline.aborted) return;
+    // A wrapper such as `sh -c` exits without forwarding the signal to the real program.
+    let remaining = await this.#members(task);
+    for (const member of remaining) sendSignal(member, signal);
+    for (let delayMs = 5; remaining.length > 0 && !deadline.aborted; delayMs = nextDelay(delayMs)) {
+      await sleep(delayMs);
+      remaining = await this.#members(task);
+    }
+  }
+
+  async killTree(task: SupervisedTask): Promise<readonly number[]> {
+    await this.isAlive(task);
+    const killDeadline = performance.now() + TREE_KILL_MS;
+    let survivors = await this.#members(task);
+    for (let delayMs = 1; survivors.length > 0 && performance.now() < killDeadline; delayMs = nextDelay(delayMs)) {
+      for (const pid of survivors) sendSignal(pid, "SIGKILL");
+      await sleep(delayMs);
+      survivors = await this.#members(task);
+    }
+    // The supervisor and the log writers exit by themselves once everything is written.
+    const drainDeadline = performance.now() + LOG_DRAIN_MS;
+    for (let delayMs = 1; (await this.isLogging(task)) && performance.now() < drainDeadline; delayMs = nextDelay(delayMs)) await sleep(delayMs);
+    const stuck = await livePids([task.identity, ...task.logWriters]);
+    if (stuck.length > 0) {
+      const children = (await listProcesses()).filter(({ parent }) => stuck.includes(parent));
+      for (const pid of [...stuck, ...children.map((child) => child.pid)]) sendSignal(pid, "SIGKILL");
+    }
+    this.#observed.delete(task.identity);
+    return survivors;
+  }
+
+  /** Lists the processes of a task, without its supervisor and log writers. */
+  async #members(task: SupervisedTask): Promise<readonly number[]> {
+    const [supervisor] = await livePids([task.identity]);
+    const writers = await livePids(task.logWriters);
+    const mark = markOf(task.folder);
+    const session = this.#observed.has(task.identity) ? task.pid : undefined;
+    const table = (await listProcesses()).filter(({ pid, parent }) => ![process.pid, supervisor, ...writers].includes(pid) && !writers.includes(parent));
+    const marked = table.filter((entry) => entry.session === session || entry.taskId === task.id || (mark !== "" && entry.lockLimit === mark));
+    return withDescendants(marked, table);
+  }
+}
+
+/**
+ * Returns the value of the soft RLIMIT_LOCKS that marks the processes of a task. Linux has not
+ * enforced this limit since 2.4.25. Every descendant inherits it and any user can read it, whatever
+ * the process does to its title, environment or session. It needs neither root nor a cgroup.
+ */
+function markOf(folder: string): string {
+  if (process.platform !== "linux") return "";
+  return String(2 ** 52 + createHash("sha256").update(resolve(folder)).digest().readUIntBE(0, 6));
+}
+
+function withDescendants(roots: readonly ProcessEntry[], table: readonly ProcessEntry[]): readonly number[] {
+  const pids = new Set(roots.map(({ pid }) => pid));
+  for (let size = 0; size < pids.size; ) {
+    size = pids.size;
+    for (const { pid, parent } of table) if (pids.has(parent)) pids.add(pid);
+  }
+  return [...pids];
+}
+
+async function livePids(identities: readonly string[]): Promise<readonly number[]> {
+  const alive = await Promise.all(identities.map(isAlive));
+  return identities.filter((_, index) => alive[index]).map((identity) => Number.parseInt(identity, 10));
+}
+
+function nextDelay(delayMs: number): number {
+  return Math.min(2 * delayMs, DETACHED_POLL_MS);
+}
+
+/** Parses `SIGTERM`, `TERM` or `15`. */
+function signalNumber(name: string): number | undefined {
+  const known: Readonly<Record<string, number>> = constants.signals;
+  const number = /^\d+$/.test(name) ? Number(name) : known[name.toUpperCase().replace(/^(SIG)?/, "SIG")];
+  return number === undefined || number < 1 || number > 64 ? undefined : number;
+}
+
+/** Returns the first line of a stream, or an empty string if the stream ends first. */
+function readLine(input: Readable): Promise<string> {
+  return new Promise((done) => {
+    const lines = createInterface({ input });
+    lines.once("line", done).once("close", () => done(""));
+  });
+}
+
+/** Returns `undefined` unless the file holds a complete line with a number. */
+async function readNumber(path: string): Promise<number | undefined> {
+  const text = await readFile(path, "latin1").catch(() => "");
+  return /^\d+\n$/.test(text) ? Number(text) : undefined;
+}
+
+async function removeFiles(folder: string, names: readonly string[]): Promise<void> {
+  await Promise.all(names.map((name) => rm(join(folder, name), { force: true })));
+}

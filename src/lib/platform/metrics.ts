@@ -1,0 +1,139 @@
+import { assert } from "../util/assert.ts";
+import { goTime } from "./go-time.ts";
+import { METRICS_INTERVAL_MS } from "./limits.ts";
+import { MetricFilter } from "./metric-filter.ts";
+import { CounterSeries, GaugeSeries, HistogramSeries, type MetricFamily, type MetricKind, type SampleSink, type Series } from "./metric-series.ts";
+import type { Clock, Counter, Gauge, Histogram, MetricLabels, Metrics, MetricsReport, MetricsView } from "./ports.ts";
+import { SummarySeries } from "./summary.ts";
+import type { TelemetrySink } from "./telemetry/sink.ts";
+
+export interface MetricsOptions {
+  readonly clock: Clock;
+  readonly prefix: string;
+  readonly hostName: string | undefined;
+}
+
+/**
+ * Everything that is counted, in two views of one truth: Consul's JSON (`consul.raft.apply`, the last ten seconds) and
+ * Prometheus' text (`consul_raft_apply`, since the start).
+ */
+export class RealMetrics implements Metrics, MetricsView {
+  readonly #options: MetricsOptions;
+  readonly #families = new Map<string, MetricFamily>();
+  readonly #series = new Map<string, Series>();
+  readonly #beforeReading: (() => void)[] = [];
+  readonly #outlet: SampleSink = { sink: undefined };
+  #filter = new MetricFilter({ passByDefault: true, rules: [] });
+  #interval: number;
+  #shown: number;
+
+  constructor(options: MetricsOptions) {
+    this.#options = options;
+    this.#interval = this.#intervalNow();
+    this.#shown = this.#interval;
+  }
+
+  counter(name: string, help: string, labels: MetricLabels = {}): Counter {
+    return this.#declare("counter", { name, help, labels }, () => new CounterSeries(name, { labels, outlet: this.#outlet }));
+  }
+
+  gauge(name: string, help: string, labels: MetricLabels = {}): Gauge {
+    return this.#declare("gauge", { name, help, labels }, () => new GaugeSeries(name, { labels, outlet: this.#outlet }));
+  }
+
+  histogram(name: string, help: string, labels: MetricLabels = {}): Histogram {
+    const make = (): HistogramSeries => new HistogramSeries(name, { labels, summary: new SummarySeries(labels, this.#options.clock), outlet: this.#outlet });
+    return this.#declare("histogram", { name, help, labels }, make);
+  }
+
+  /** Called before either view is read: sets gauges that are cheaper to ask for than to follow. */
+  beforeReading(refresh: () => void): void {
+    this.#beforeReading.push(refresh);
+  }
+
+  /** Tells a program elsewhere of everything that is counted from now on. */
+  tell(sink: TelemetrySink): void {
+    this.#outlet.sink = sink;
+  }
+
+  /** Sets gauges that are only set when they are asked for: for programs elsewhere, who never ask. */
+  refresh(): void {
+    for (const refresh of this.#beforeReading) refresh();
+  }
+
+  /** From now on leaves out what the filter does not pass. */
+  filter(filter: MetricFilter): void {
+    this.#filter = filter;
+    for (const series of this.#series.values()) series.muted = !this.#passes(series.name, series instanceof GaugeSeries ? "gauge" : "counter");
+  }
+
+  /** A rule may name a gauge as it is shown, with the name of the host. */
+  #passes(name: string, kind: MetricKind): boolean {
+    const { prefix, hostName } = this.#options;
+    return this.#filter.passes([`${prefix}.${name}`, ...(hostName === undefined || kind !== "gauge" ? [] : [`${prefix}.${hostName}.${name}`])]);
+  }
+
+  #promName(name: string): string {
+    return `${this.#options.prefix}_${name}`.replaceAll(/[^a-zA-Z0-9_]/g, "_");
+  }
+
+  /** Closes the interval when the wall clock has left it. To be called about once a second. */
+  turnOver(): void {
+    const interval = this.#intervalNow();
+    if (interval === this.#interval) return;
+    for (const series of this.#series.values()) series.turnOver();
+    this.#shown = this.#interval;
+    this.#interval = interval;
+  }
+
+  report(): MetricsReport {
+    this.refresh();
+    const { prefix, hostName } = this.#options;
+    const all = [...this.#series.values()].filter(({ muted }) => !muted).sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
+    const closed = this.#shown !== this.#interval;
+    const gaugePrefix = hostName === undefined ? prefix : `${prefix}.${hostName}`;
+    const show = (series: CounterSeries | HistogramSeries) =>
+      (closed ? series.closed : series.open).show(`${prefix}.${series.name}`, series.labels, METRICS_INTERVAL_MS);
+    return {
+      Timestamp: goTime(this.#shown * METRICS_INTERVAL_MS),
+      Gauges: all
+        .filter((series) => series instanceof GaugeSeries)
+        .map((series) => ({ Name: `${gaugePrefix}.${series.name}`, Value: series.value, Labels: series.labels })),
+      Points: [],
+      Counters: all.filter((series) => series instanceof CounterSeries).map(show),
+      Samples: all.filter((series) => series instanceof HistogramSeries).map(show),
+    };
+  }
+
+  async prometheus(): Promise<{ readonly contentType: string; readonly text: string }> {
+    const { prometheusText } = await import("./prometheus.ts"); // an agent that nobody scrapes never loads the library
+    this.refresh();
+    return prometheusText(this.#families.values());
+  }
+
+  /** Gives the series that is there under this name and these labels, or makes it. */
+  #declare<T extends Series>(kind: MetricKind, { name, help, labels }: Declaration, make: () => T): T {
+    const key = `${kind} ${name} ${JSON.stringify(labels)}`;
+    const known = this.#series.get(key);
+    if (known !== undefined) return known as T; // the kind is part of the key
+    const series = make();
+    series.muted = !this.#passes(name, kind);
+    const promName = this.#promName(name);
+    const family = this.#families.get(promName) ?? { kind, name: promName, help, series: [] };
+    assert(family.kind === kind, `${name} is one kind of metric`);
+    family.series.push(series);
+    this.#families.set(promName, family);
+    this.#series.set(key, series);
+    return series;
+  }
+
+  #intervalNow(): number {
+    return Math.floor(this.#options.clock.wall() / METRICS_INTERVAL_MS);
+  }
+}
+
+interface Declaration {
+  readonly name: string;
+  readonly help: string;
+  readonly labels: MetricLabels;
+}

@@ -1,0 +1,61 @@
+import { spawn } from "node:child_process";
+import dgram from "node:dgram";
+import net from "node:net";
+import { KvorumError } from "../util/errors.ts";
+import { boundDatagrams } from "./datagrams.ts";
+import { parseAddress } from "./dial/index.ts";
+import { RealNetwork } from "./network.ts";
+import type { Connection, ConnectionHandlers, DatagramHandlers, DatagramSocket, Listener } from "./ports.ts";
+
+/** A process is in one network namespace, and its sockets stay where they were opened. So another process opens them there, hands them over and ends. */
+const OPEN = `
+const [kind, host, port] = process.argv.slice(1);
+const fail = (error) => process.send({ error: error.message }, () => process.exit(1));
+const give = (socket) => () => process.send({}, socket, () => process.exit(0));
+if (kind === "udp") {
+  const socket = require("node:dgram").createSocket(host.includes(":") ? "udp6" : "udp4").once("error", fail);
+  socket.bind({ address: host, port: Number(port), exclusive: true }, give(socket));
+} else {
+  const server = require("node:net").createServer().once("error", fail);
+  server.listen({ host, port: Number(port) }, give(server));
+}`;
+
+/** A network of Linux beside that of this process: it listens there, with the right to do so. Connections that it begins are those of this process. */
+export class NamespaceNetwork extends RealNetwork {
+  readonly #path: string;
+
+  /** `path`: of the namespace, such as `/run/netns/NAME`. */
+  constructor(path: string) {
+    super();
+    this.#path = path;
+  }
+
+  override async bindDatagrams(address: string, handlers: DatagramHandlers): Promise<DatagramSocket> {
+    const socket = await this.#open("udp", address);
+    if (!(socket instanceof dgram.Socket)) throw new KvorumError("unavailable", `Cannot bind to ${address} in ${this.#path}`);
+    return boundDatagrams(socket, handlers);
+  }
+
+  override async listen(address: string, onConnection: (connection: Connection) => ConnectionHandlers): Promise<Listener> {
+    const server = await this.#open("tcp", address);
+    if (!(server instanceof net.Server)) throw new KvorumError("unavailable", `Cannot listen on ${address} in ${this.#path}`);
+    return this.listenAt(server, address, onConnection);
+  }
+
+  #open(kind: "udp" | "tcp", address: string): Promise<unknown> {
+    const { host, port } = parseAddress(address);
+    return new Promise((resolve, reject) => {
+      const fail = (why: string): void => reject(new KvorumError("unavailable", `Cannot listen on ${address} in ${this.#path}: ${why}`));
+      const args = [`--net=${this.#path}`, process.execPath, "-e", OPEN, kind, host, String(port)];
+      const child = spawn("nsenter", args, { stdio: ["ignore", "ignore", "pipe", "ipc"] });
+      let said = "";
+      child.stderr?.on("data", (chunk: Buffer) => (said += chunk.toString()));
+      child.once("error", (error) => fail(error.message));
+      child.once("message", (message, handle) => {
+        if (handle === undefined || handle === null) fail(String((message as { readonly error?: string }).error));
+        else resolve(handle);
+      });
+      child.once("close", () => fail(said.trim())); // of no effect once it has given the socket
+    });
+  }
+}

@@ -1,0 +1,113 @@
+import { goQuote } from "../util/go-quote.ts";
+import { joinBounded, MAX_FORMAT_WIDTH, TemplateBudget } from "./budget.ts";
+import { isList, isMap, isStruct, isTrue, printed, type TemplateFunction, type TemplateValue } from "./values.ts";
+
+/** The functions that every template of Go's has, but for `call`, `html`, `js` and `urlquery`. `and` and `or` get all their arguments. */
+export const BUILT_IN: ReadonlyMap<string, TemplateFunction> = new Map<string, TemplateFunction>([
+  ["and", (...args) => args.find((one) => !isTrue(one)) ?? args.at(-1)],
+  ["or", (...args) => args.find(isTrue) ?? args.at(-1)],
+  ["not", (one) => !isTrue(one)],
+  ["len", lengthOf],
+  ["index", (from, ...keys) => keys.reduce(at, from)],
+  ["slice", slice],
+  [
+    "print",
+    (...args) => joinBounded(args, "", (one, place) => (place > 0 && typeof one !== "string" && typeof args[place - 1] !== "string" ? " " : "") + printed(one)),
+  ],
+  ["println", (...args) => `${joinBounded(args, " ", printed)}\n`],
+  ["printf", (format, ...args) => formatted(String(format), args)],
+  ["eq", (one, ...others) => others.some((other) => compare(one, other) === 0)],
+  ["ne", (one, other) => compare(one, other) !== 0],
+  ["lt", (one, other) => compare(one, other) < 0],
+  ["le", (one, other) => compare(one, other) <= 0],
+  ["gt", (one, other) => compare(one, other) > 0],
+  ["ge", (one, other) => compare(one, other) >= 0],
+]);
+
+function lengthOf(value: TemplateValue): number {
+  if (typeof value === "string") return new TextEncoder().encode(value).length;
+  if (isList(value)) return value.length;
+  if (isMap(value)) return value.size;
+  throw new Error(`len of type ${typeName(value)}`);
+}
+
+function at(from: TemplateValue, key: TemplateValue): TemplateValue {
+  if (isMap(from)) return from.get(String(key)) ?? "";
+  if (!isList(from)) throw new Error(from === undefined ? "index of untyped nil" : `can't index item of type ${typeName(from)}`);
+  const place = Number(key);
+  if (typeof key === "string" || !Number.isInteger(place)) throw new Error(`cannot index slice/array with type ${typeName(key)}`);
+  if (place < 0 || place >= from.length) throw new Error(`index out of range: ${place}`);
+  return from[place];
+}
+
+function slice(from: TemplateValue, begin: TemplateValue = 0, end?: TemplateValue): TemplateValue {
+  if (typeof from !== "string" && !isList(from)) throw new Error(`can't slice item of type ${typeName(from)}`);
+  const [first, last] = [Number(begin), end === undefined ? from.length : Number(end)];
+  if (first < 0 || last > from.length) throw new Error(`index out of range: ${first < 0 ? first : last}`);
+  if (first > last) throw new Error(`invalid slice index: ${first} > ${last}`);
+  return from.slice(first, last);
+}
+
+function compare(one: TemplateValue, other: TemplateValue): number {
+  if (typeof one === "string" && typeof other === "string") return one < other ? -1 : one > other ? 1 : 0;
+  const numbers = [one, other].map((value) =>
+    typeof value === "boolean" || typeof value === "number" || typeof value === "bigint" ? Number(value) : Number.NaN,
+  );
+  const [a = 0, b = 0] = numbers;
+  if ((typeof one === "boolean") !== (typeof other === "boolean") || Number.isNaN(a) || Number.isNaN(b)) throw new Error("incompatible types for comparison");
+  return Math.sign(a - b);
+}
+
+export function typeName(value: TemplateValue): string {
+  if (isList(value)) return "[]interface {}";
+  if (isMap(value)) return "map[string]interface {}";
+  switch (typeof value) {
+    case "string":
+      return "string";
+    case "boolean":
+      return "bool";
+    case "number":
+    case "bigint":
+      return "int";
+    case "undefined":
+      return "nil";
+    default:
+      return (isStruct(value) ? value[Symbol.toStringTag] : undefined) ?? "struct";
+  }
+}
+
+/** Go's verbs `%v %s %d %q %x %t %%`, with width and flags `-` and `0`. */
+function formatted(format: string, args: readonly TemplateValue[]): string {
+  let next = 0;
+  const budget = new TemplateBudget();
+  const text = format.replace(/%([-0]*)(\d*)(?:\.(\d+))?([a-zA-Z%])/g, (_, flags: string, width: string, precision: string | undefined, verb: string) => {
+    if (verb === "%") return "%";
+    if (next >= args.length) return `%!${verb}(MISSING)`;
+    const shown = withVerb(verb, args[next++], precision);
+    const pad = Number(width || 0);
+    if (pad > MAX_FORMAT_WIDTH) throw new Error(`width ${width} exceeds the limit of ${MAX_FORMAT_WIDTH}`);
+    budget.spend(Math.max(pad, shown.length));
+    if (flags.includes("-")) return shown.padEnd(pad);
+    return shown.padStart(pad, flags.includes("0") ? "0" : " ");
+  });
+  if (next === args.length) return text;
+  return `${text}%!(EXTRA ${joinBounded(args.slice(next), ", ", (one) => `${typeName(one)}=${printed(one)}`)})`;
+}
+
+function withVerb(verb: string, value: TemplateValue, precision: string | undefined): string {
+  switch (verb) {
+    case "q":
+      return goQuote(printed(value));
+    case "x":
+      return typeof value === "number" || typeof value === "bigint" ? value.toString(16) : Buffer.from(printed(value)).toString("hex");
+    case "f":
+      return Number(value).toFixed(precision === undefined ? 6 : Number(precision));
+    case "s":
+    case "v":
+    case "d":
+    case "t":
+      return precision !== undefined && typeof value === "string" ? value.slice(0, Number(precision)) : printed(value);
+    default:
+      return `%!${verb}(${typeName(value)}=${printed(value)})`;
+  }
+}

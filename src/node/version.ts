@@ -1,1 +1,0 @@
-export { consulVersion, version } from "../model/index.ts";

@@ -1,0 +1,19 @@
+import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { writeJson } from "../../lib/util/json.ts";
+import type { SwarmChange } from "../../model/index.ts";
+import type { SwarmView } from "../../server/state/index.ts";
+import { badRequest } from "./fault.ts";
+import { MAX_SPEC_BYTES } from "./limits.ts";
+
+/**
+ * Rejects a new or edited spec whose labels and options are too large. Services, and the data of
+ * secrets and configs, have their own checks.
+ */
+export function checkMetadataSize(view: SwarmView, change: SwarmChange): void {
+  if (!("put" in change) || change.table === "services" || change.table === "tasks") return;
+  const { id, spec } = change.put;
+  const stored = change.table === "clusters" ? view.cluster : view[change.table].get(id);
+  if (deepEqual(stored?.spec, spec)) return;
+  const size = Buffer.byteLength(writeJson({ ...spec, Data: "" } as never));
+  if (size > MAX_SPEC_BYTES) throw badRequest(`labels and options take ${size} bytes, but at most ${MAX_SPEC_BYTES} are allowed`);
+}

@@ -1,0 +1,47 @@
+import type { Random } from "../../lib/platform/index.ts";
+import { invalid } from "./fault.ts";
+
+const DNS = /^[a-zA-Z0-9](?:[-_]*[A-Za-z0-9]+)*$/;
+const FILE = /^[a-zA-Z0-9]+(?:[a-zA-Z0-9-_.]*[a-zA-Z0-9])?$/;
+const MAX_DNS = 63;
+const MAX_FILE = 64;
+
+/** Names of services and networks are labels of DNS. Throws what SwarmKit says to others. */
+export function checkDnsName(name: string): void {
+  if (name === "") throw invalid("meta: name must be provided");
+  if (!DNS.test(name)) throw invalid("name must be valid as a DNS name component");
+  if (name.length > MAX_DNS) throw invalid(`name must be ${MAX_DNS} characters or fewer`);
+}
+
+/** Names of secrets and configs may have dots. */
+export function checkFileName(name: string): void {
+  if (name === "") throw invalid("name must be provided");
+  if (name.length > MAX_FILE || !FILE.test(name)) {
+    throw invalid(`invalid name, only ${MAX_FILE} [a-zA-Z0-9-_.] characters allowed, and the start and end character must be [a-zA-Z0-9]`);
+  }
+}
+
+const QUALITIES = ["amber", "brisk", "calm", "clear", "cosy", "deep", "eager", "fair", "gentle", "keen", "lively", "mellow", "neat", "quick", "quiet", "sunny"];
+const THINGS = [
+  "anchor",
+  "beacon",
+  "bridge",
+  "brook",
+  "canal",
+  "cedar",
+  "comet",
+  "delta",
+  "ferry",
+  "harbor",
+  "island",
+  "lantern",
+  "meadow",
+  "orbit",
+  "pier",
+  "reef",
+];
+
+/** What a service is called that came without a name. */
+export function randomName(random: Random): string {
+  return `${QUALITIES[random.int(QUALITIES.length)]}_${THINGS[random.int(THINGS.length)]}${random.int(10_000)}`;
+}

@@ -1,0 +1,166 @@
+import { messageOf } from "../../../lib/util/errors.ts";
+import { goQuote } from "../../../lib/util/go-quote.ts";
+import {
+  type ContainerSpec,
+  type EndpointSpec,
+  type ExpansionContext,
+  expandContainerSpec,
+  type Healthcheck,
+  type Mount,
+  type Resources,
+  type RestartPolicy,
+  type ServiceSpec,
+  type TaskSpec,
+  type UpdateConfig,
+} from "../../../model/index.ts";
+import { parseConstraint } from "../../plan/index.ts";
+import { invalid, refusal } from "../fault.ts";
+import { checkDnsName } from "../names.ts";
+import { isImageReference } from "./image.ts";
+
+const MIN_NANO_CPUS = 1e6;
+const MIN_MEMORY = 4 * 1024 * 1024;
+const MIN_HEALTH_NS = 1e6;
+/** Numbers from here on are what clients write for negative ones: Go's int64 in a uint64. */
+const NEGATIVE = 2 ** 63;
+
+/** What SwarmKit refuses in a specification by itself, whatever else the cluster has; in its order. */
+export function checkServiceSpec(spec: ServiceSpec): void {
+  checkDnsName(spec.Name);
+  checkTask(spec.TaskTemplate);
+  checkMode(spec);
+  if (isJob(spec)) {
+    if (spec.UpdateConfig !== undefined) throw invalid("Jobs may not have an update config");
+  } else if (spec.UpdateConfig !== undefined) {
+    checkUpdate(spec.UpdateConfig);
+  }
+  if (spec.EndpointSpec !== undefined) checkEndpoint(spec.EndpointSpec);
+}
+
+export function isJob({ Mode }: ServiceSpec): boolean {
+  return Mode.ReplicatedJob !== undefined || Mode.GlobalJob !== undefined;
+}
+
+function checkTask({ Resources, RestartPolicy, Placement, ContainerSpec }: TaskSpec): void {
+  if (Resources?.Limits !== undefined) checkResources(Resources.Limits);
+  if (Resources?.Reservations !== undefined) checkResources(Resources.Reservations);
+  if (RestartPolicy !== undefined) checkRestart(RestartPolicy);
+  for (const text of Placement?.Constraints ?? []) {
+    const constraint = parseConstraint(text);
+    if ("fault" in constraint) throw refusal("Unknown", constraint.fault);
+  }
+  if (ContainerSpec === undefined) throw invalid("TaskSpec: missing runtime");
+  checkReferences(
+    "secret",
+    (ContainerSpec.Secrets ?? []).map(({ SecretID, SecretName, File }) => ({ id: SecretID, name: SecretName, target: File?.Name })),
+  );
+  checkReferences(
+    "config",
+    (ContainerSpec.Configs ?? []).map(({ ConfigID, ConfigName, File, Runtime }) => ({
+      id: ConfigID,
+      name: ConfigName,
+      target: File?.Name,
+      runtime: Runtime !== undefined,
+    })),
+  );
+  checkContainer(ContainerSpec);
+}
+
+function checkResources({ NanoCPUs = 0, MemoryBytes = 0 }: Resources): void {
+  if (NanoCPUs !== 0 && NanoCPUs < MIN_NANO_CPUS) throw invalid(`invalid cpu value ${goFloat(NanoCPUs / 1e9)}: Must be at least 0.001`);
+  if (MemoryBytes !== 0 && MemoryBytes < MIN_MEMORY) throw invalid(`invalid memory value ${MemoryBytes}: Must be at least 4MiB`);
+}
+
+/** Go's `%g`: an exponent below 1e-4, of two digits at least. */
+function goFloat(value: number): string {
+  if (value === 0 || Math.abs(value) >= 1e-4) return String(value);
+  return value.toExponential().replace(/e-(\d)$/, "e-0$1");
+}
+
+function checkRestart({ Delay = 0, Window = 0 }: RestartPolicy): void {
+  if (Delay < 0) throw invalid("TaskSpec: restart-delay cannot be negative");
+  if (Window < 0) throw invalid("TaskSpec: restart-window cannot be negative");
+}
+
+interface Reference {
+  readonly id: string;
+  readonly name: string;
+  readonly target: string | undefined;
+  /** Read by the runtime, not a file. */
+  readonly runtime?: boolean;
+}
+
+function checkReferences(what: "secret" | "config", references: readonly Reference[]): void {
+  const targets = new Map<string, string>();
+  for (const { id, name, target, runtime } of references) {
+    if (id === "" || name === "") throw invalid(`malformed ${what} reference`);
+    if (runtime === true) continue;
+    if (target === undefined) throw invalid(`malformed ${what} reference, no target provided`);
+    if (target === "") throw invalid(`malformed file ${what} reference, invalid target file name provided`);
+    const other = targets.get(target);
+    if (other !== undefined) throw invalid(`${what} references '${other}' and '${name}' have a conflicting target: '${target}'`);
+    targets.set(target, name);
+  }
+}
+
+/** What templates are tried with: which node and task it will be is not known yet. */
+const ANY_TASK: ExpansionContext = {
+  service: { id: "serviceid", name: "name", labels: {} },
+  node: { id: "nodeid", hostname: "nodeHostname", architecture: "x86_64", os: "linux" },
+  task: { id: "taskid", slot: 1 },
+};
+
+function checkContainer(given: ContainerSpec): void {
+  const { Image, Mounts, Healthcheck } = expanded(given);
+  if (Image === undefined) throw invalid("ContainerSpec: image reference must be provided");
+  if (!isImageReference(Image)) throw invalid(`ContainerSpec: ${goQuote(Image)} is not a valid repository/tag`);
+  checkMounts(Mounts ?? []);
+  if (Healthcheck !== undefined) checkHealth(Healthcheck);
+}
+
+function expanded(spec: ContainerSpec): ContainerSpec {
+  try {
+    return expandContainerSpec(spec, ANY_TASK);
+  } catch (error) {
+    throw invalid(messageOf(error));
+  }
+}
+
+function checkMounts(mounts: readonly Mount[]): void {
+  const targets = new Set<string>();
+  for (const { Target = "" } of mounts) {
+    if (targets.has(Target)) throw invalid(`ContainerSpec: duplicate mount point: ${Target}`);
+    targets.add(Target);
+  }
+}
+
+function checkHealth(health: Healthcheck): void {
+  for (const member of ["Interval", "Timeout", "StartPeriod"] as const) {
+    const value = health[member] ?? 0;
+    if (value !== 0 && value < MIN_HEALTH_NS) throw invalid(`ContainerSpec: ${member} in HealthConfig cannot be less than 1ms`);
+  }
+  if ((health.Retries ?? 0) < 0) throw invalid("ContainerSpec: Retries in HealthConfig cannot be negative");
+}
+
+function checkMode({ Mode: { Replicated, ReplicatedJob } }: ServiceSpec): void {
+  if ((Replicated?.Replicas ?? 0) >= NEGATIVE) throw invalid("Number of replicas must be non-negative");
+  if ((ReplicatedJob?.MaxConcurrent ?? 0) >= NEGATIVE) throw invalid("Maximum concurrent jobs must not be negative");
+  if ((ReplicatedJob?.TotalCompletions ?? 0) >= NEGATIVE) throw invalid("Total completed jobs must not be negative");
+}
+
+function checkUpdate({ Delay = 0, Monitor = 0, MaxFailureRatio }: UpdateConfig): void {
+  if (Delay < 0) throw invalid("TaskSpec: update-delay cannot be negative");
+  if (Monitor < 0) throw invalid("TaskSpec: update-monitor cannot be negative");
+  if (MaxFailureRatio < 0 || MaxFailureRatio > 1) throw invalid("TaskSpec: update-maxfailureratio cannot be less than 0 or bigger than 1");
+}
+
+function checkEndpoint({ Mode, Ports }: EndpointSpec): void {
+  const published = new Set<string>();
+  for (const { Protocol, PublishedPort = 0, PublishMode } of Ports ?? []) {
+    if (Mode === "dnsrr" && PublishMode === "ingress") throw invalid("EndpointSpec: port published with ingress mode can't be used with dnsrr mode");
+    if (PublishedPort === 0) continue;
+    const key = `${PublishedPort}/${Protocol}`;
+    if (published.has(key)) throw invalid("EndpointSpec: duplicate published ports provided");
+    published.add(key);
+  }
+}

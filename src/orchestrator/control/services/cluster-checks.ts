@@ -1,0 +1,60 @@
+import { writeJson } from "../../../lib/util/json.ts";
+import type { NetworkAttachmentConfig, ServiceSpec } from "../../../model/index.ts";
+import type { SwarmView } from "../../../server/state/index.ts";
+import { badRequest, failure, invalid, refusal } from "../fault.ts";
+import { MAX_REPLICAS_PER_NODE, MAX_SPEC_BYTES } from "../limits.ts";
+import { findNetwork } from "../references.ts";
+
+/** Networks by their ids, whatever they were called by. */
+export function withNetworkIds<A extends readonly NetworkAttachmentConfig[]>(view: SwarmView, attachments: A): readonly NetworkAttachmentConfig[] {
+  return attachments.map((attachment) => {
+    const name = attachment.Target ?? "";
+    const network = findNetwork(view, name);
+    if (network === undefined) throw failure(`network ${name} not found`);
+    return { ...attachment, Target: network.id };
+  });
+}
+
+/** Refuses a specification for what it is too much of: it would hold up everybody else. */
+export function checkSize(view: SwarmView, spec: ServiceSpec): void {
+  const size = Buffer.byteLength(writeJson(spec as never));
+  if (size > MAX_SPEC_BYTES)
+    throw badRequest(`Specification of service ${spec.Name} has ${size} bytes, at most ${MAX_SPEC_BYTES} are allowed; put files into configs`);
+  const { Replicated, ReplicatedJob } = spec.Mode;
+  const wanted = Math.max(Replicated?.Replicas ?? 0, ReplicatedJob?.MaxConcurrent ?? 0, ReplicatedJob?.TotalCompletions ?? 0);
+  const most = MAX_REPLICAS_PER_NODE * Math.max(1, view.nodes.size);
+  if (wanted > most)
+    throw badRequest(
+      `Service ${spec.Name} asks for ${wanted} tasks, at most ${most} are allowed on ${view.nodes.size === 1 ? "one node" : `${view.nodes.size} nodes`}`,
+    );
+}
+
+/** What SwarmKit refuses because of what else the cluster has, in its order. */
+export function checkNetworks(view: SwarmView, spec: ServiceSpec): void {
+  for (const { Target = "" } of spec.TaskTemplate.Networks ?? []) {
+    const network = view.networks.get(Target);
+    if (network?.spec.Ingress === true) throw invalid(`Service cannot be explicitly attached to the ingress network "${network.spec.Name}"`);
+  }
+}
+
+export function checkIngress(view: SwarmView, spec: ServiceSpec): void {
+  if (!(spec.EndpointSpec?.Ports ?? []).some(({ PublishMode }) => PublishMode === "ingress")) return;
+  for (const [, network] of view.networks.entries()) if (network.spec.Ingress) return;
+  throw refusal("FailedPrecondition", "service needs ingress network, but no ingress network is present");
+}
+
+export function checkFiles(view: SwarmView, spec: ServiceSpec): void {
+  const container = spec.TaskTemplate.ContainerSpec;
+  missing(
+    "secret",
+    (container?.Secrets ?? []).filter(({ SecretID, SecretName }) => view.secrets.get(SecretID)?.spec.Name !== SecretName).map(({ SecretName }) => SecretName),
+  );
+  missing(
+    "config",
+    (container?.Configs ?? []).filter(({ ConfigID, ConfigName }) => view.configs.get(ConfigID)?.spec.Name !== ConfigName).map(({ ConfigName }) => ConfigName),
+  );
+}
+
+function missing(what: string, names: readonly string[]): void {
+  if (names.length > 0) throw invalid(`${what}${names.length === 1 ? "" : "s"} not found: ${names.join(", ")}`);
+}

@@ -1,0 +1,61 @@
+import { differences } from "../../../lib/util/cow-diff.ts";
+import { CowTree } from "../../../lib/util/cow-tree.ts";
+import { isOnLostNode, type NodeRow, type ServiceRow, type TaskRow } from "../../../model/index.ts";
+import type { SwarmView } from "../../../server/state/index.ts";
+import { isWanted } from "../../plan/index.ts";
+
+interface Counts {
+  running: number;
+  completed: number;
+  /** For global modes: the number of unfinished, wanted tasks on each node that has any. */
+  readonly wantedByNode: Map<string, number>;
+}
+
+/**
+ * Counts the tasks of each service. Tasks on lost nodes count neither as running nor as wanted.
+ * Updates are incremental, because recounting 100,000 tasks would block the event loop.
+ */
+export class TaskCounts {
+  readonly #counts = new Map<string, Counts>();
+  #seen: SwarmView | undefined;
+
+  /** For a job, only the latest run counts. `wanted` is 0 for replicated modes. */
+  of(view: SwarmView, { id, job }: Pick<ServiceRow, "id" | "job">): { readonly running: number; readonly completed: number; readonly wanted: number } {
+    if (view.tasks.root !== this.#seen?.tasks.root || view.nodes.root !== this.#seen.nodes.root) this.#advance(view);
+    const counts = this.#counts.get(keyOf(id, job?.iteration));
+    return { running: counts?.running ?? 0, completed: counts?.completed ?? 0, wanted: counts?.wantedByNode.size ?? 0 };
+  }
+
+  #advance(view: SwarmView): void {
+    const seen = this.#seen;
+    this.#seen = view;
+    for (const { key, before, after } of seen === undefined ? [] : differences(seen.nodes, view.nodes)) {
+      for (const task of seen?.tasksOfNode(key) ?? []) {
+        this.#count(task, before, -1);
+        this.#count(task, after, 1);
+      }
+    }
+    for (const { before, after } of differences(seen?.tasks ?? new CowTree<TaskRow>().freeze(), view.tasks)) {
+      if (before !== undefined) this.#count(before, view.nodes.get(before.nodeId), -1);
+      if (after !== undefined) this.#count(after, view.nodes.get(after.nodeId), 1);
+    }
+  }
+
+  #count(task: TaskRow, node: NodeRow | undefined, by: 1 | -1): void {
+    const { serviceId, jobIteration, status, slot, nodeId } = task;
+    const key = keyOf(serviceId, jobIteration);
+    const counts = this.#counts.get(key) ?? { running: 0, completed: 0, wantedByNode: new Map<string, number>() };
+    if (status.state === "complete") counts.completed += by;
+    else if (!isOnLostNode(task, node)) {
+      if (status.state === "running") counts.running += by;
+      if (slot === 0 && isWanted(task)) counts.wantedByNode.set(nodeId, (counts.wantedByNode.get(nodeId) ?? 0) + by);
+      if (counts.wantedByNode.get(nodeId) === 0) counts.wantedByNode.delete(nodeId);
+    }
+    if (counts.running + counts.completed + counts.wantedByNode.size === 0) this.#counts.delete(key);
+    else this.#counts.set(key, counts);
+  }
+}
+
+function keyOf(serviceId: string, iteration: number | undefined): string {
+  return iteration === undefined ? serviceId : `${serviceId} ${iteration}`;
+}

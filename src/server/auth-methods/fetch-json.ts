@@ -1,0 +1,42 @@
+import type { WebClient } from "../../lib/platform/index.ts";
+import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import type { JsonValue } from "../../lib/util/json.ts";
+import { parseJson } from "../../lib/util/json-parse.ts";
+import { redactUrl } from "../../lib/util/redact-url.ts";
+
+const TIMEOUT_MS = 10_000;
+const MAX_RESPONSE_BYTES = 1 << 20;
+
+export interface JsonRequest {
+  readonly url: string;
+  /** CA certificates in PEM format, or empty for those of the system. */
+  readonly caCert: string;
+  readonly bearerToken?: string;
+  /** Makes the request a POST. */
+  readonly body?: string;
+}
+
+/** Fetches a JSON document, following redirects. Rejects with `unavailable` on any failure. */
+export async function fetchJson(web: WebClient | undefined, { url, caCert, bearerToken, body }: JsonRequest): Promise<JsonValue> {
+  const failure = (reason: string, cause?: unknown): KvorumError => new KvorumError("unavailable", `Failed to fetch ${redactUrl(url)}: ${reason}`, { cause });
+  if (web === undefined) throw failure("this agent has no HTTP client");
+
+  const headers: [string, string][] = [["Accept", "application/json"]];
+  if (bearerToken !== undefined) headers.push(["Authorization", `Bearer ${bearerToken}`]);
+  if (body !== undefined) headers.push(["Content-Type", "application/json"]);
+  const response = await web.ask({
+    url,
+    headers,
+    ...(body === undefined ? { method: "GET" } : { method: "POST", body: Buffer.from(body) }),
+    identity: { authorities: caCert === "" ? [] : [Buffer.from(caCert)], own: undefined, serverName: "", minVersion: "TLSv1.2" },
+    timeoutMs: TIMEOUT_MS,
+    keepBytes: MAX_RESPONSE_BYTES,
+  });
+  if (response.status !== 200 && response.status !== 201) throw failure(`status ${response.status}`);
+  if (response.body.totalBytes > MAX_RESPONSE_BYTES) throw failure(`the response is larger than ${MAX_RESPONSE_BYTES} bytes`);
+  try {
+    return parseJson(response.body.kept.toString());
+  } catch (error) {
+    throw failure(`the response is not valid JSON: ${messageOf(error)}`, error);
+  }
+}

@@ -1,0 +1,112 @@
+import { createPublicKey, type JsonWebKey, type KeyObject } from "node:crypto";
+import type { Clock, WebClient } from "../../lib/platform/index.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
+import { fetchJson } from "./fetch-json.ts";
+import type { JwtSettings } from "./jwt-settings.ts";
+
+/** Keys older than this are fetched again, so that a withdrawn key stops working. */
+const MAX_AGE_MS = 5 * 60_000;
+/** The shortest time between two fetches, so that invalid tokens cannot flood the key server. */
+const REFRESH_INTERVAL_MS = 1_000;
+/** The number of key servers whose keys are cached. The least recently fetched is evicted. */
+const MAX_KEY_SETS = 256;
+
+export interface SigningKey {
+  readonly key: KeyObject;
+  /** The `kid` of a published key. */
+  readonly id?: string | undefined;
+}
+
+export interface KeySet {
+  readonly keys: readonly SigningKey[];
+  /** The issuer that an OpenID Connect provider declares. */
+  readonly issuer?: string;
+}
+
+interface CacheEntry {
+  readonly fetchedAt: number;
+  readonly keySet: Promise<KeySet>;
+}
+
+/** Provides the keys of `jwt` auth methods, and caches those that come from a key server. */
+export class KeySets {
+  readonly #clock: Pick<Clock, "wall">;
+  readonly #web: WebClient | undefined;
+  readonly #cache = new Map<string, CacheEntry>();
+
+  constructor(clock: Pick<Clock, "wall">, web: WebClient | undefined) {
+    this.#clock = clock;
+    this.#web = web;
+  }
+
+  /** Returns the cached keys, or fetches them. Rejects with `unavailable` if there are none. */
+  get(settings: JwtSettings): Promise<KeySet> {
+    return this.#load(settings, MAX_AGE_MS);
+  }
+
+  /** Like `get`, but looks for new keys. Call it when no cached key verifies a token. */
+  refresh(settings: JwtSettings): Promise<KeySet> {
+    return this.#load(settings, REFRESH_INTERVAL_MS);
+  }
+
+  async #load(settings: JwtSettings, maxAgeMs: number): Promise<KeySet> {
+    const { JWTValidationPubKeys: staticKeys, JWKSURL, JWKSCACert, OIDCDiscoveryURL, OIDCDiscoveryCACert } = settings;
+    if (staticKeys.length > 0) return { keys: staticKeys.map((key) => ({ key })) };
+
+    const cacheKey = JSON.stringify([JWKSURL, JWKSCACert, OIDCDiscoveryURL, OIDCDiscoveryCACert]);
+    const cached = this.#cache.get(cacheKey);
+    const now = this.#clock.wall();
+    if (cached !== undefined && Math.abs(now - cached.fetchedAt) < maxAgeMs) return cached.keySet;
+
+    const fetching = JWKSURL === "" ? this.#discover(OIDCDiscoveryURL, OIDCDiscoveryCACert) : this.#fetchKeys(JWKSURL, JWKSCACert);
+    // The previous keys stay in use while the key server is down.
+    const keySet = fetching.catch((error: unknown) => {
+      if (cached !== undefined && error instanceof KvorumError) return cached.keySet;
+      throw error;
+    });
+    this.#cache.delete(cacheKey);
+    this.#cache.set(cacheKey, { fetchedAt: now, keySet });
+    const [oldest = ""] = this.#cache.keys();
+    if (this.#cache.size > MAX_KEY_SETS) this.#cache.delete(oldest);
+    try {
+      return await keySet;
+    } catch (error) {
+      if (this.#cache.get(cacheKey)?.keySet === keySet) this.#cache.delete(cacheKey);
+      throw error;
+    }
+  }
+
+  async #discover(providerUrl: string, caCert: string): Promise<KeySet> {
+    const base = providerUrl.replace(/\/$/, "");
+    const metadata = await fetchJson(this.#web, { url: `${base}/.well-known/openid-configuration`, caCert });
+    const [issuer, keysUrl] = [getField(metadata, "issuer"), getField(metadata, "jwks_uri")];
+    if (typeof issuer !== "string" || issuer.replace(/\/$/, "") !== base) {
+      throw new KvorumError("unavailable", `The OpenID Connect provider at ${providerUrl} declares a different issuer: ${String(issuer)}`);
+    }
+    if (typeof keysUrl !== "string") throw new KvorumError("unavailable", `The OpenID Connect provider at ${providerUrl} has no jwks_uri`);
+    return { ...(await this.#fetchKeys(keysUrl, caCert)), issuer };
+  }
+
+  async #fetchKeys(url: string, caCert: string): Promise<KeySet> {
+    const keys = getField(await fetchJson(this.#web, { url, caCert }), "keys");
+    if (!Array.isArray(keys)) throw new KvorumError("unavailable", `${url} did not return a JSON Web Key Set`);
+    return { keys: keys.flatMap(parseSigningKey) };
+  }
+}
+
+/** Returns no key for one that is meant for encryption or has an unsupported type (RFC 7517, 5). */
+function parseSigningKey(jwk: JsonValue): SigningKey[] {
+  if (getField(jwk, "use") === "enc") return [];
+  const id = getField(jwk, "kid");
+  try {
+    return [{ key: createPublicKey({ key: jwk as JsonWebKey, format: "jwk" }), id: typeof id === "string" ? id : undefined }];
+  } catch (error) {
+    if (error instanceof Error && "code" in error) return [];
+    throw error;
+  }
+}
+
+function getField(value: JsonValue, name: string): JsonValue | undefined {
+  return isJsonObject(value) ? value[name] : undefined;
+}

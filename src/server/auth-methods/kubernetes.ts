@@ -1,0 +1,52 @@
+import type { WebClient } from "../../lib/platform/index.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
+import { field, struct, text } from "../../model/filter/index.ts";
+import { fetchJson } from "./fetch-json.ts";
+import { type AuthMethod, denied } from "./method.ts";
+import { decodeCaCert, decodeSettings, decodeString } from "./settings.ts";
+
+interface ServiceAccount {
+  readonly namespace: string;
+  readonly name: string;
+  readonly uid: string;
+}
+
+const part = <K extends keyof ServiceAccount>(name: K) => field((account: ServiceAccount) => account[name], text);
+const NAMES = ["serviceaccount.namespace", "serviceaccount.name", "serviceaccount.uid"];
+const USER = /^system:serviceaccount:([^:]+):([^:]+)$/;
+
+const SCHEMA = { Host: decodeString, CACert: decodeCaCert, ServiceAccountJWT: decodeString };
+
+/** Creates the `kubernetes` auth method, which verifies tokens with the TokenReview API. */
+export function createKubernetesMethod(web: WebClient | undefined): AuthMethod<ServiceAccount> {
+  return {
+    kind: struct({ serviceaccount: struct({ namespace: part("namespace"), name: part("name"), uid: part("uid") }) }),
+    check(config) {
+      for (const [name, value] of Object.entries(decodeSettings(SCHEMA, config))) {
+        if (value === "") throw new KvorumError("internal", `Config.${name} is required`);
+      }
+    },
+    async authenticate(config, bearerToken) {
+      const settings = decodeSettings(SCHEMA, config);
+      const review = await fetchJson(web, {
+        url: `${settings.Host.replace(/\/$/, "")}/apis/authentication.k8s.io/v1/tokenreviews`,
+        caCert: settings.CACert,
+        bearerToken: settings.ServiceAccountJWT.trim(),
+        body: writeJson({ apiVersion: "authentication.k8s.io/v1", kind: "TokenReview", spec: { token: bearerToken } }),
+      });
+      const status = at(review, "status");
+      const user = at(status, "user");
+      const [, namespace, name] = USER.exec(String(at(user, "username"))) ?? [];
+      if (at(status, "authenticated") !== true || namespace === undefined || name === undefined)
+        throw denied("lookup failed: the cluster does not know this service account");
+      return { namespace, name, uid: String(at(user, "uid") ?? "") };
+    },
+    variables: () => NAMES,
+    valuesOf: ({ namespace, name, uid }) => ({ "serviceaccount.namespace": namespace, "serviceaccount.name": name, "serviceaccount.uid": uid }),
+  };
+}
+
+function at(value: JsonValue | undefined, name: string): JsonValue | undefined {
+  return value !== undefined && isJsonObject(value) ? value[name] : undefined;
+}

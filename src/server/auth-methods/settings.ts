@@ -1,0 +1,74 @@
+// Decodes the free-form `Config` of an auth method. A setting that is misspelled or has the wrong
+// type is an error, because ignoring it could drop a restriction.
+import { X509Certificate } from "node:crypto";
+import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+
+export type RawConfig = Readonly<Record<string, unknown>>;
+
+/** Decodes one setting. `value` is undefined if the setting is absent or null. */
+type Decoder<T> = (value: unknown, name: string) => T;
+
+export type Settings<Schema> = { readonly [Name in keyof Schema]: Schema[Name] extends Decoder<infer T> ? T : never };
+
+/** Matches keys without regard to case, as Consul does. Throws `internal` if a setting is invalid. */
+export function decodeSettings<Schema extends Readonly<Record<string, Decoder<unknown>>>>(schema: Schema, config: RawConfig): Settings<Schema> {
+  const keys = Object.keys(config);
+  const isSameName = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase();
+  const unknown = keys.filter((key) => !Object.keys(schema).some((name) => isSameName(name, key)));
+  if (unknown.length > 0) throw invalidConfig(`Config has invalid keys: ${unknown.sort().join(", ")}`);
+
+  const entries = Object.entries(schema).map(([name, decode]) => {
+    const [key, duplicate] = keys.filter((each) => isSameName(each, name));
+    if (duplicate !== undefined) throw invalidConfig(`${name} is set twice, as ${key} and ${duplicate}`);
+    return [name, decode(key === undefined ? undefined : (config[key] ?? undefined), name)];
+  });
+  return Object.fromEntries(entries) as Settings<Schema>;
+}
+
+export function invalidConfig(reason: string, cause?: unknown): KvorumError {
+  return new KvorumError("internal", `error validating auth method: ${reason}`, { cause });
+}
+
+export function decodeString(value: unknown, name: string): string {
+  if (value === undefined) return "";
+  if (typeof value === "string" || typeof value === "number") return String(value);
+  throw invalidConfig(`${name} must be a string`);
+}
+
+/** Accepts a single string as a list of one. */
+export function decodeStringList(value: unknown, name: string): readonly string[] {
+  if (value === undefined || value === "") return [];
+  return (Array.isArray(value) ? value : [value]).map((item, at) => decodeString(item, `${name}[${at}]`));
+}
+
+export function decodeStringMap(value: unknown, name: string): Readonly<Record<string, string>> {
+  if (value === undefined) return {};
+  // HCL turns a block into a list of maps.
+  const maps: readonly unknown[] = Array.isArray(value) ? value : [value];
+  const entries = maps.flatMap((map) => {
+    if (typeof map !== "object" || map === null) throw invalidConfig(`${name} must be a map of strings`);
+    return Object.entries(map);
+  });
+  return Object.fromEntries(entries.map(([key, item]) => [key, decodeString(item, `${name}[${key}]`)]));
+}
+
+/** Returns milliseconds for a Go duration, or for a number of nanoseconds. */
+export function decodeDuration(value: unknown, name: string): number {
+  if (typeof value === "number" || typeof value === "bigint") return Number(value) / 1e6;
+  try {
+    return parseDurationMs(decodeString(value, name) || "0");
+  } catch (error) {
+    throw error instanceof DurationError ? invalidConfig(`${name}: ${error.message}`, error) : error;
+  }
+}
+
+export function decodeCaCert(value: unknown, name: string): string {
+  const pem = decodeString(value, name);
+  try {
+    if (pem !== "") new X509Certificate(pem);
+  } catch (error) {
+    throw invalidConfig(`${name} is not a certificate in PEM format`, error);
+  }
+  return pem;
+}

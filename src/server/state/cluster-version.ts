@@ -1,0 +1,17 @@
+import { count, record } from "../../lib/util/shape.ts";
+import type { Tables } from "./tables/tables.ts";
+
+/** Body of `version.raise`, which the leader writes once every server has reported `version`. */
+export interface VersionRaise {
+  readonly version: number;
+}
+
+export const versionRaiseShape = record<VersionRaise>({ version: count });
+
+/** The first log version that is recorded in the log. Earlier ones follow from the data. */
+export const FIRST_RECORDED_VERSION = 2;
+
+/** Returns the log version that a server needs in order to load these tables. */
+export function versionOfTables({ objects }: Tables): number {
+  return Object.values(objects.rows).some((rows) => rows.size > 0) ? 1 : 0;
+}

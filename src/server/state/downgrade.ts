@@ -1,0 +1,61 @@
+import { KvorumError } from "../../lib/util/errors.ts";
+import { FIELD_VERSIONS, type FieldVersion } from "./field-versions.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Returns the error for a write that an older server of the cluster could not apply. */
+export function upgradeRequiredError(feature: string): KvorumError {
+  return new KvorumError(
+    "unavailable",
+    `Cannot use ${feature}: a server of this cluster runs an older version of Kvorum or has not reported its version. ` +
+      "Upgrade or remove that server, then try again",
+  );
+}
+
+const VERSIONED_ROOTS: ReadonlySet<string> = new Set(Object.keys(FIELD_VERSIONS).map((path) => path.slice(0, path.indexOf("/"))));
+
+/** Reports whether a command's own body has fields that are newer than the command. */
+export function hasVersionedFields(type: string): boolean {
+  return VERSIONED_ROOTS.has(type);
+}
+
+/**
+ * Returns a command's body for servers of log version `version`, applying the policy of each newer
+ * field. Does not modify `body`. Throws `unavailable` if a field with policy `reject` is set.
+ */
+export function downgradeBody(type: string, body: unknown, version: number, fields: Readonly<Record<string, FieldVersion>> = FIELD_VERSIONS): unknown {
+  let result = body;
+  for (const [path, [since, policy]] of Object.entries(fields)) {
+    if (since <= version || policy === "keep") continue;
+    const [root = "", property = "", only] = path.split(/[/=]/);
+    const replace = (value: unknown): unknown => {
+      if (only !== undefined && value !== only) return value;
+      if (policy === "reject") throw upgradeRequiredError(`"${path}"`);
+      return undefined;
+    };
+    const segments = property.split(".");
+    if (root === type) result = mapField(result, segments, replace);
+    else if (type === "swarm.report" && root === "tasks" && segments[0] === "status") result = mapField(result, ["reports", ...segments], replace);
+    else if (type === "swarm.write" || type === "acl.write") {
+      const batch = result as { readonly changes: readonly Fields[] };
+      const changes = batch.changes.map((change) => (change["table"] === root ? mapField(change, ["put", ...segments], replace) : change));
+      result = { ...batch, changes };
+    }
+  }
+  return result;
+}
+
+/** Copies `value` with `replace` applied at `path`. A result of `undefined` removes the field. */
+function mapField(value: unknown, path: readonly string[], replace: (value: unknown) => unknown): unknown {
+  if (value === undefined || value === null) return value;
+  const [name, ...rest] = path;
+  if (name === undefined) return replace(value);
+  if (Array.isArray(value)) return value.map((item: unknown) => mapField(item, path, replace));
+  if (typeof value !== "object") return value;
+  const entries = Object.entries(value).flatMap(([key, field]: [string, unknown]) => {
+    if (name !== "*" && name !== key) return [[key, field]];
+    const mapped = mapField(field, rest, replace);
+    return mapped === undefined ? [] : [[key, mapped]];
+  });
+  return Object.fromEntries(entries);
+}

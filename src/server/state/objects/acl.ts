@@ -1,0 +1,35 @@
+import { dictionary, list, oneOf, optional, plain, record, text } from "../../../lib/util/shape.ts";
+import type { AclRows, AclTable } from "../../../model/index.ts";
+import { TOPIC } from "../topics.ts";
+import type { ObjectTable } from "./table.ts";
+
+const links = list(record<{ readonly id: string }>({ id: text }));
+/** Looks at these members and lets all others pass. */
+const withMembers = (members: Readonly<Record<string, (value: unknown, path: string) => unknown>>) => (value: unknown, path: string) => {
+  const row = dictionary(plain)(value, path);
+  for (const [name, shape] of Object.entries(members)) shape(row[name], `${path}.${name}`);
+};
+
+/** Access control: tokens by their secrets, policies and roles by their names. */
+export const ACL_TABLES: { readonly [T in AclTable]: ObjectTable<AclRows[T]> } = {
+  aclTokens: {
+    shape: withMembers({ secretId: text, policies: links, roles: links, authMethod: text, legacyType: oneOf("", "client", "management") }),
+    unique: ({ secretId }) => [secretId],
+    groups: ({ id: accessor, policies, roles, authMethod }) => [
+      // A client may have chosen an accessor in upper case.
+      ...(accessor === accessor.toLowerCase() ? [] : [["accessor", accessor.toLowerCase()] as const]),
+      ...policies.map(({ id }) => ["policy", id] as const),
+      ...roles.map(({ id }) => ["role", id] as const),
+      ...(authMethod === "" ? [] : [["method", authMethod] as const]),
+    ],
+    topics: (before, after) => (before === undefined && after?.legacyType === "management" ? [TOPIC.aclBootstrap] : []),
+  },
+  aclPolicies: { shape: withMembers({ name: text, rules: text, datacenters: list(text) }), unique: ({ name }) => [name] },
+  aclRoles: {
+    shape: withMembers({ name: text, policies: links }),
+    unique: ({ name }) => [name],
+    groups: ({ policies }) => policies.map(({ id }) => ["policy", id]),
+  },
+  aclAuthMethods: { shape: withMembers({ type: text, config: optional(dictionary(plain)) }) },
+  aclBindingRules: { shape: withMembers({ authMethod: text, bindName: text }), groups: ({ authMethod }) => [["method", authMethod]] },
+};

@@ -1,0 +1,125 @@
+import type { CowTree } from "../../lib/util/cow-tree.ts";
+import { type AclTokenRow, type ClusterRow, MANAGEMENT_POLICY_ID, type NodeRow, type ObjectRow, TASK_STATES } from "../../model/index.ts";
+import type { ObjectRows, ObjectTableName } from "./objects/table.ts";
+import type { Tables } from "./tables/tables.ts";
+import { TOPIC } from "./topics.ts";
+
+export interface MembershipTransfer {
+  /** The state that the restore replaces. */
+  readonly current: Tables;
+  /** The state from the backup. It is modified in place. */
+  readonly restored: Tables;
+  /** Index at which the restore takes effect. */
+  readonly index: number;
+  /** Accessor ID of the token that requested the restore, or empty. */
+  readonly callerTokenId: string;
+}
+
+/**
+ * Carries the running cluster's membership over into a restored state: its identity and keys, its
+ * nodes and their ACL tokens. Agents hold the matching certificates, tokens and unlock key on their
+ * own disks, so the backup's versions would lock them out.
+ *
+ * Every server runs this when it applies the restore, so it must stay deterministic.
+ */
+export function keepMembership(transfer: MembershipTransfer): void {
+  const [cluster] = listRows(transfer.current, "clusters");
+  if (cluster === undefined) return;
+  keepCluster(transfer, cluster);
+  keepNodes(transfer);
+  keepTokens(transfer);
+  detachAbsentNodes(transfer);
+}
+
+/** Reports whether replacing the whole state would invalidate a node's certificate or token. */
+export function invalidatesCredentials(current: Tables, restored: Tables): boolean {
+  const authorityOf = (tables: Tables): string | undefined => listRows(tables, "clusters")[0]?.authority.certificate;
+  const usesCertificates = listRows(current, "nodes").some(({ issuer }) => issuer !== undefined);
+  if (usesCertificates && authorityOf(current) !== authorityOf(restored)) return true;
+  return listNodeTokens(current).some(({ id }) => restored.objects.rows.aclTokens.get(id) === undefined);
+}
+
+/** Takes the settings that services and networks depend on from the backup, and keeps the rest. */
+function keepCluster(transfer: MembershipTransfer, cluster: ClusterRow): void {
+  const [backup = cluster] = listRows(transfer.restored, "clusters");
+  const { CAConfig, EncryptionConfig } = cluster.spec;
+  const { defaultAddressPools, subnetSize } = backup;
+  transfer.restored.objects.remove("clusters", backup.id);
+  putRow(transfer, "clusters", { ...cluster, spec: { ...backup.spec, CAConfig, EncryptionConfig }, defaultAddressPools, subnetSize });
+}
+
+/**
+ * Replaces the backup's nodes with the current ones. A node gets the labels and availability that
+ * it had in the backup; a new machine inherits those of the old node with the same name.
+ */
+function keepNodes(transfer: MembershipTransfer): void {
+  const { current, restored, index } = transfer;
+  const backupNodes = listRows(restored, "nodes");
+  const byId = new Map(backupNodes.map((node) => [node.id, node]));
+  // A node that rejoined may be listed twice under one name. The newest entry wins.
+  const byName = new Map(backupNodes.toSorted((a, b) => a.createIndex - b.createIndex).map((node) => [node.agentName, node]));
+  for (const { id } of backupNodes) restored.objects.remove("nodes", id);
+  for (const node of listRows(current, "nodes")) {
+    putRow(transfer, "nodes", { ...node, spec: restoreNodeSpec(node, byId.get(node.id) ?? byName.get(node.agentName)) });
+    restored.indexes.rows.set(TOPIC.assignments(node.id), index);
+  }
+  restored.indexes.rows.set(TOPIC.nodePlaces, index);
+}
+
+function restoreNodeSpec(node: NodeRow, backup: NodeRow | undefined): NodeRow["spec"] {
+  if (backup === undefined) return node.spec;
+  const Labels = backup.id === node.id ? backup.spec.Labels : { ...backup.spec.Labels, ...node.spec.Labels };
+  return { ...backup.spec, Labels, Role: node.spec.Role };
+}
+
+/**
+ * Replaces the backup's node tokens with the current ones. A swarm also keeps the management token
+ * that requested the restore, because the operator may hold no token of the backup. Clusters
+ * without node tokens follow Consul, where a restore replaces every token.
+ */
+function keepTokens(transfer: MembershipTransfer): void {
+  const { current, restored, index, callerTokenId } = transfer;
+  for (const { id } of listNodeTokens(restored)) restored.objects.remove("aclTokens", id);
+  const nodeTokens = listNodeTokens(current);
+  for (const token of nodeTokens) putRow(transfer, "aclTokens", token);
+
+  const caller = current.objects.rows.aclTokens.get(callerTokenId);
+  if (nodeTokens.length === 0 || caller === undefined || !caller.policies.some(({ id }) => id === MANAGEMENT_POLICY_ID)) return;
+  if (restored.objects.idOf("aclTokens", caller.secretId) !== undefined) return;
+  putRow(transfer, "aclTokens", caller);
+  // A backup without ACLs must not reopen `acl bootstrap` to anonymous callers.
+  if (restored.indexes.rows.get(TOPIC.aclBootstrap) === undefined) restored.indexes.rows.set(TOPIC.aclBootstrap, index);
+}
+
+/**
+ * Deletes the unfinished tasks and the network attachments of nodes that are not members, so that
+ * the scheduler replaces them immediately. Finished tasks stay, or completed jobs would run again.
+ * The remaining rows get a new index, because agents cache them by index.
+ */
+function detachAbsentNodes(transfer: MembershipTransfer): void {
+  const { objects } = transfer.restored;
+  const isMember = (nodeId: string): boolean => objects.rows.nodes.get(nodeId) !== undefined;
+  for (const task of listRows(transfer.restored, "tasks")) {
+    if (task.nodeId === "") continue;
+    if (isMember(task.nodeId)) putRow(transfer, "tasks", task);
+    else if (TASK_STATES.indexOf(task.status.state) <= TASK_STATES.indexOf("running")) objects.remove("tasks", task.id);
+  }
+  for (const network of listRows(transfer.restored, "networks")) {
+    const containers = network.containers?.filter(({ nodeId }) => isMember(nodeId));
+    putRow(transfer, "networks", containers === undefined ? network : { ...network, containers });
+  }
+}
+
+function putRow<T extends ObjectTableName>({ restored, index }: MembershipTransfer, table: T, row: ObjectRows[T] & ObjectRow): void {
+  restored.objects.put(table, { ...row, modifyIndex: index });
+  restored.indexes.rows.set(TOPIC.objects(table), index);
+}
+
+function listRows<T extends ObjectTableName>(tables: Tables, table: T): readonly ObjectRows[T][] {
+  const rows: CowTree<ObjectRows[T]> = tables.objects.rows[table];
+  return rows.valuesUnder("");
+}
+
+function listNodeTokens(tables: Tables): readonly AclTokenRow[] {
+  return listRows(tables, "aclTokens").filter(({ swarmNode }) => swarmNode !== undefined);
+}

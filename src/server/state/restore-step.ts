@@ -1,0 +1,34 @@
+import { bytes, oneOf, optional, record, type Shape, text, variants, whole } from "../../lib/util/shape.ts";
+
+/** The log version that introduced the `keep` field of the commit step. */
+export const KEEP_MEMBERSHIP_VERSION = 2;
+
+interface KeepOptions {
+  /** Accessor ID of the token that requested the restore; empty without ACLs. */
+  readonly tokenId: string;
+}
+
+/** One step of a restore. All of it goes through the log, so that every server comes to the same state at the same index, whatever fails in between. */
+export type RestoreStep =
+  /** Begins anew; what another one has brought so far is forgotten. */
+  | { readonly step: "begin"; readonly id: string }
+  /** The next piece of a snapshot of the state; `number` counts from 0. */
+  | { readonly step: "chunk"; readonly id: string; readonly number: number; readonly bytes: Uint8Array }
+  /**
+   * Replaces the state with the staged one. With `keep`, the cluster keeps its membership and the
+   * caller's token (see `keepMembership`); without it, everything is replaced.
+   */
+  | { readonly step: "commit"; readonly id: string; readonly chunks: number; readonly keep?: KeepOptions | undefined }
+  | { readonly step: "abort"; readonly id: string };
+
+export const restoreStepShape: Shape<RestoreStep> = variants<RestoreStep>("step", {
+  begin: record<RestoreStep & { readonly step: "begin" }>({ step: oneOf("begin"), id: text }),
+  chunk: record<RestoreStep & { readonly step: "chunk" }>({ step: oneOf("chunk"), id: text, number: whole, bytes }),
+  commit: record<RestoreStep & { readonly step: "commit" }>({
+    step: oneOf("commit"),
+    id: text,
+    chunks: whole,
+    keep: optional(record<KeepOptions>({ tokenId: text })),
+  }),
+  abort: record<RestoreStep & { readonly step: "abort" }>({ step: oneOf("abort"), id: text }),
+});

@@ -1,0 +1,55 @@
+import { unreachable } from "../../../lib/util/assert.ts";
+import type { ByteString } from "../../../lib/util/byte-string.ts";
+import { bytes, list, plain, text, uint64, whole, wrong } from "../../../lib/util/shape.ts";
+import type { KvWrite } from "../../../model/index.ts";
+
+/** Writes to keys are nearly all there is, so they go as a short list: verb, key, value, flags, condition. */
+export function packKvWrite(write: KvWrite): readonly unknown[] {
+  switch (write.verb) {
+    case "set":
+      return [1, write.key, write.value, flagsOf(write)];
+    case "cas":
+      return [2, write.key, write.value, flagsOf(write), write.index];
+    case "lock":
+      return [3, write.key, write.value, flagsOf(write), write.session];
+    case "unlock":
+      return [4, write.key, write.value, flagsOf(write), write.session];
+    case "delete":
+      return [5, write.key];
+    case "delete-cas":
+      return [6, write.key, write.index];
+    case "delete-tree":
+      return [7, write.prefix];
+    default:
+      return unreachable(write);
+  }
+}
+
+/** A write from the log. Throws `ShapeError`. */
+export function unpackKvWrite(body: unknown): KvWrite {
+  const cells = list(plain)(body, "kv.write");
+  const key = text(cells[1], "kv.write.key") as ByteString; // only such was written
+  const put = () => ({ key, value: bytes(cells[2], "kv.write.value"), flags: uint64(cells[3], "kv.write.flags") });
+  switch (cells[0]) {
+    case 1:
+      return { verb: "set", ...put() };
+    case 2:
+      return { verb: "cas", ...put(), index: whole(cells[4], "kv.write.index") };
+    case 3:
+      return { verb: "lock", ...put(), session: text(cells[4], "kv.write.session") };
+    case 4:
+      return { verb: "unlock", ...put(), session: text(cells[4], "kv.write.session") };
+    case 5:
+      return { verb: "delete", key };
+    case 6:
+      return { verb: "delete-cas", key, index: whole(cells[2], "kv.write.index") };
+    case 7:
+      return { verb: "delete-tree", prefix: key };
+    default:
+      return wrong("a verb", "kv.write.verb");
+  }
+}
+
+function flagsOf({ flags }: { readonly flags: bigint }): bigint | number {
+  return flags === 0n ? 0 : flags;
+}

@@ -1,0 +1,77 @@
+import assert from "node:assert/strict";
+import { posix } from "node:path";
+import { describe, it } from "node:test";
+import { circlesOf } from "./cycles.ts";
+import { importsOf, projectFiles, textOf } from "./files.ts";
+import { ALLOWED_IMPORTS, BASE_MODULES, findModule, LAYERS, PURE_MODULES } from "./modules.ts";
+
+const sources = projectFiles().filter((path) => path.startsWith("src/") && path.endsWith(".ts"));
+
+describe("the module table", () => {
+  it("assigns every source file to a module", () => {
+    assert.deepEqual(
+      sources.filter((path) => findModule(path) === undefined),
+      [],
+    );
+  });
+
+  it("has no cycle", () => {
+    assert.deepEqual(circlesOf(new Map(Object.entries(ALLOWED_IMPORTS))), []);
+  });
+
+  it("allows no import from a higher layer", () => {
+    const getLayer = (name: string): number => LAYERS.indexOf(name.replace(/\/.*/, ""));
+    const upward = Object.entries(ALLOWED_IMPORTS).flatMap(([name, imports]) =>
+      imports.filter((other) => getLayer(other) > getLayer(name)).map((other) => `${name} imports ${other}`),
+    );
+    assert.deepEqual(upward, []);
+  });
+});
+
+describe("imports", () => {
+  it("follow the module table", () => {
+    const violations = sources.flatMap((path) => importsOf(textOf(path)).flatMap((specifier) => checkImport(path, specifier)));
+    assert.deepEqual(violations, []);
+  });
+
+  it("form no cycle of files, even through types", () => {
+    const files = projectFiles().filter((path) => /\.(ts|mjs)$/.test(path));
+    assert.deepEqual(circlesOf(new Map(files.map((path) => [path, listLocalImports(path)]))), []);
+  });
+});
+
+describe("the import checks", () => {
+  it("detect cycles", () => {
+    const imports = { a: ["b"], b: ["c", "d"], c: ["a"], d: ["e"], e: [], f: ["f"] };
+    assert.deepEqual(circlesOf(new Map(Object.entries(imports))), [["a", "b", "c"], ["f"]]);
+  });
+
+  it("detect forbidden imports", () => {
+    assert.equal(checkImport("src/lib/util/x.ts", "../../server/index.ts").length, 1);
+    assert.equal(checkImport("src/server/x.ts", "../cluster/raft/driver.ts").length, 1);
+    assert.equal(checkImport("src/server/x.ts", "../../test/support/until.ts").length, 1);
+    assert.equal(checkImport("src/server/state/x.ts", "node:fs").length, 1);
+    assert.equal(checkImport("src/cluster/raft/x.ts", "./core/core.ts").length, 0);
+    assert.equal(checkImport("src/server/x.ts", "../lib/util/scope.ts").length, 0);
+  });
+});
+
+function listLocalImports(path: string): readonly string[] {
+  return importsOf(textOf(path))
+    .filter((specifier) => specifier.startsWith("."))
+    .map((specifier) => posix.join(posix.dirname(path), specifier));
+}
+
+function checkImport(path: string, specifier: string): readonly string[] {
+  const importer = findModule(path) ?? "";
+  if (!specifier.startsWith(".")) {
+    return PURE_MODULES.includes(importer) ? [`${path} is in a pure module, but imports ${specifier}`] : [];
+  }
+  const target = posix.join(posix.dirname(path), specifier);
+  const imported = findModule(target);
+  if (imported === undefined) return [`${path} imports ${specifier} from outside src/`];
+  if (imported === importer || (BASE_MODULES.includes(imported) && importer !== "ui")) return [];
+  if (!ALLOWED_IMPORTS[importer]?.includes(imported)) return [`${path}: ${importer} may not import ${imported}`];
+  const isPublic = imported === `${importer}/core` || target === `src/${imported}/index.ts`;
+  return isPublic ? [] : [`${path} must import ${imported} through its index.ts`];
+}

@@ -1,0 +1,121 @@
+/** The top-level directories of `src/`, from the lowest layer to the highest. */
+export const LAYERS = ["lib", "model", "cluster", "server", "orchestrator", "agent", "api", "daemon", "cli", "ui"];
+
+/** Modules that every module except the UI may import, file by file. */
+export const BASE_MODULES = ["lib/util", "lib/template"];
+
+/** The other modules that each module may import. Imports go through the module's `index.ts`. */
+export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
+  "lib/template": [],
+  "lib/docker-client": ["lib/platform"],
+  "lib/hcl": [],
+  "lib/pki": [],
+  "lib/platform": ["lib/platform/dial"],
+  "lib/platform/dial": [],
+  "lib/util": [],
+  model: [],
+  "model/acl": ["model", "lib/hcl"],
+  "model/filter": ["model"],
+  "cluster/gossip": ["lib/platform", "model", "cluster/gossip/core"],
+  "cluster/gossip/core": [],
+  "cluster/raft": ["lib/platform", "cluster/raft/core"],
+  "cluster/raft/core": [],
+  "cluster/rpc": ["lib/platform", "model"],
+  "cluster/storage": ["lib/platform", "cluster/raft"],
+  server: ["lib/platform", "model", "model/acl", "server/state", "model/filter", "server/event-log", "cluster/raft", "cluster/rpc", "server/snapshot-archive"],
+  "server/auth-methods": ["lib/platform", "model/filter", "server"],
+  "server/event-log": ["model"],
+  "server/snapshot-archive": ["lib/platform"],
+  "server/state": ["model"],
+  orchestrator: ["lib/platform", "lib/pki", "model", "server/state", "server", "orchestrator/plan"],
+  "orchestrator/plan": ["model", "server/state"],
+  "agent/discovery": ["lib/platform", "model", "model/filter", "cluster/gossip", "lib/docker-client"],
+  "agent/network/host": ["lib/platform"],
+  "agent/network/overlay": ["lib/platform", "model", "agent/network/host"],
+  "agent/network/proxy": ["lib/platform", "model", "agent/network/host"],
+  "agent/tasks": ["lib/platform", "model", "lib/docker-client"],
+  "agent/watch": ["lib/platform", "agent/watch/core"],
+  "agent/watch/core": [],
+  "api/callers": ["lib/platform", "model"],
+  "api/client": ["lib/platform/dial", "lib/platform"],
+  "api/consul": ["lib/platform", "model", "api/callers", "model/acl"],
+  "api/dns": ["lib/platform", "model"],
+  "api/docker": ["lib/platform", "model", "api/callers", "lib/docker-client"],
+  "daemon/config": ["lib/platform", "model", "lib/hcl"],
+  "daemon/embed": ["lib/platform", "api/client", "agent/watch", "daemon/config", "daemon/roles", "daemon/lifecycle"],
+  "daemon/lifecycle": [
+    "lib/docker-client",
+    "lib/platform",
+    "lib/pki",
+    "model",
+    "daemon/config",
+    "api/callers",
+    "cluster/storage",
+    "server",
+    "orchestrator",
+    "agent/tasks",
+    "agent/network/overlay",
+    "agent/network/proxy",
+    "api/docker",
+    "agent/discovery",
+    "api/dns",
+    "daemon/roles",
+  ],
+  "daemon/roles": [
+    "lib/platform",
+    "lib/pki",
+    "model",
+    "daemon/config",
+    "server/state",
+    "model/acl",
+    "api/callers",
+    "cluster/raft",
+    "cluster/gossip",
+    "cluster/rpc",
+    "cluster/storage",
+    "server",
+    "server/auth-methods",
+    "orchestrator",
+    "lib/docker-client",
+    "agent/tasks",
+    "api/docker",
+    "agent/discovery",
+    "api/consul",
+    "api/dns",
+    "api/client",
+    "agent/watch",
+  ],
+  cli: [
+    "lib/platform",
+    "model",
+    "lib/docker-client",
+    "api/client",
+    "agent/watch",
+    "daemon/config",
+    "server/snapshot-archive",
+    "lib/pki",
+    "daemon/roles",
+    "daemon/lifecycle",
+  ],
+  ui: [],
+};
+
+/** Modules without I/O. They import no package and no `node:` module. */
+export const PURE_MODULES: readonly string[] = [
+  "model",
+  "cluster/raft/core",
+  "cluster/gossip/core",
+  "server/state",
+  "model/filter",
+  "agent/watch/core",
+  "orchestrator/plan",
+  "lib/hcl",
+  "model/acl",
+];
+
+/** Returns the module that contains a path, or undefined for a path outside `src/`. */
+export function findModule(path: string): string | undefined {
+  if (path === "src/index.ts") return "daemon/embed";
+  const modules = Object.keys(ALLOWED_IMPORTS).filter((name) => path.startsWith(`src/${name}/`));
+  return modules.sort((a, b) => b.length - a.length)[0];
+}

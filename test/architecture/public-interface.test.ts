@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { ROUTES } from "../../src/api/consul/routes/index.ts";
+import { COMMANDS } from "../../src/cli/commands.ts";
+import { ROOT as SETTINGS } from "../../src/daemon/config/schema/root.ts";
+import { HANDLERS } from "../../src/orchestrator/control/handle.ts";
+import { ROOT, textOf } from "./files.ts";
+import { listCommands, listEngineRoutes, listExports, listRoutes, listSettings } from "./public-interface.ts";
+
+const RELEASED = textOf("test/architecture/released-interface.txt").split("\n");
+
+const CURRENT: Readonly<Record<string, () => readonly string[] | Promise<readonly string[]>>> = {
+  route: () => listRoutes(ROUTES),
+  "engine-route": () => listEngineRoutes(HANDLERS),
+  setting: () => listSettings(SETTINGS),
+  command: () => listCommands(COMMANDS),
+  export: () => listExports(ROOT),
+};
+
+describe("the public interface", () => {
+  for (const [kind, list] of Object.entries(CURRENT)) {
+    it(`still has every ${kind} of the earlier releases`, async () => {
+      const released = RELEASED.filter((line) => line.startsWith(`${kind} `));
+      assert(released.length > 0);
+      const current = new Set(await list());
+      assert.deepEqual(
+        released.filter((line) => !current.has(line)),
+        [],
+      );
+    });
+  }
+});

@@ -1,0 +1,64 @@
+import assert from "node:assert/strict";
+import { before, describe, it } from "node:test";
+import { COMMAND_NUMBERS, commandVersion } from "../../src/server/state/command-codec.ts";
+import { FIELD_VERSIONS } from "../../src/server/state/field-versions.ts";
+import { LOG_VERSION } from "../../src/server/state/log-version.ts";
+import { OBJECT_TABLE_NAMES } from "../../src/server/state/objects/tables.ts";
+import { textOf } from "./files.ts";
+import { listStoredFields } from "./stored-fields.ts";
+
+/** The fields of released versions: path to log version. */
+const RELEASED: ReadonlyMap<string, number> = new Map(
+  textOf("test/architecture/released-fields.txt")
+    .split("\n")
+    .filter((line) => /^\d/.test(line))
+    .map((line) => [line.slice(line.indexOf(" ") + 1), Number.parseInt(line, 10)]),
+);
+const LAST_RELEASED = Math.max(...RELEASED.values());
+
+const rootOf = (path: string): string => path.slice(0, path.indexOf("/"));
+const covers = (parent: string, path: string): boolean => path === parent || path.startsWith(`${parent}.`) || path.startsWith(`${parent}=`);
+
+/** Returns the newest version that the field, one of its parents or its command declares. */
+function declaredVersion(path: string): number {
+  const ofFields = Object.entries(FIELD_VERSIONS).flatMap(([parent, [since]]) => (covers(parent, path) ? [since] : []));
+  const command = [...COMMAND_NUMBERS.values()].find((type) => type === rootOf(path));
+  const isObjectRow = OBJECT_TABLE_NAMES.some((name) => name === rootOf(path));
+  return Math.max(...ofFields, command === undefined ? 0 : commandVersion(command), isObjectRow ? 1 : 0);
+}
+
+describe("versions of stored commands and fields", () => {
+  let fields: readonly string[] = [];
+  before(() => {
+    fields = listStoredFields();
+  });
+
+  it("declares an unreleased version for every new command and field", () => {
+    const undeclared = fields.filter((path) => !RELEASED.has(path) && declaredVersion(path) <= LAST_RELEASED);
+    const outermost = undeclared.filter((path) => !undeclared.some((other) => other !== path && covers(other, path)));
+    const lines = outermost.map((path) => `  "${path}": [${LAST_RELEASED + 1}, "keep" | "omit" | "reject"],`);
+    assert.equal(lines.length, 0, `Add to src/server/state/field-versions.ts:\n${lines.join("\n")}`);
+  });
+
+  it("keeps every released field, with the version it was released in", () => {
+    const changed = [...RELEASED].filter(([path, version]) => !fields.includes(path) || declaredVersion(path) !== version);
+    assert.deepEqual(changed, []);
+  });
+
+  it("declares only fields that exist, and no version newer than LOG_VERSION", () => {
+    assert.deepEqual(
+      Object.keys(FIELD_VERSIONS).filter((path) => !fields.includes(path)),
+      [],
+    );
+    assert.deepEqual(
+      fields.filter((path) => declaredVersion(path) > LOG_VERSION),
+      [],
+    );
+  });
+
+  it("does not send older servers a command field that they would drop", () => {
+    const commands: readonly string[] = [...COMMAND_NUMBERS.values()];
+    const kept = Object.entries(FIELD_VERSIONS).filter(([path, [, policy]]) => policy === "keep" && commands.includes(rootOf(path)));
+    assert.deepEqual(kept, []);
+  });
+});

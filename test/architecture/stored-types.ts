@@ -1,0 +1,27 @@
+import type { Bodies } from "../../src/server/state/commands.ts";
+import type { ObjectRows } from "../../src/server/state/objects/table.ts";
+import type { Table } from "../../src/server/state/tables/table.ts";
+import type { Tables } from "../../src/server/state/tables/tables.ts";
+
+type BatchCommand = "swarm.write" | "acl.write" | "swarm.report";
+type CatalogRows = {
+  [Name in keyof Tables as Tables[Name] extends { readonly by: object } ? `catalog.${Name}` : never]: Tables[Name] extends Pick<Table<infer Row>, "put">
+    ? Row
+    : never;
+};
+
+/**
+ * Everything that the log and snapshots store, by the root of its field paths. Rows in batch
+ * commands are listed once, under their table.
+ */
+export type StoredTypes = Omit<Bodies, BatchCommand> &
+  ObjectRows &
+  CatalogRows & {
+    "swarm.write": WithoutRows<Bodies["swarm.write"], "changes", "put">;
+    "acl.write": WithoutRows<Bodies["acl.write"], "changes", "put">;
+    "swarm.report": WithoutRows<Bodies["swarm.report"], "reports", "status">;
+  };
+
+type OmitEach<T, Key extends string> = T extends unknown ? Omit<T, Key> : never;
+type WithoutRows<Body, List extends keyof Body, Row extends string> = Omit<Body, List> &
+  Record<List, Body[List] extends readonly (infer Item)[] ? OmitEach<Item, Row> : never>;

@@ -1,0 +1,57 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { freeLoopback } from "../../support/addresses.ts";
+import { Machine } from "../../support/machine.ts";
+import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { until } from "../../support/until.ts";
+
+describe("stopping the agent of a node that runs a task", { timeout: 240_000 }, () => {
+  const directory = scratchFolder("agent-restart");
+  let manager: Machine;
+  let worker: Machine;
+
+  async function untilOutput(argv: readonly string[], expected: RegExp): Promise<void> {
+    await until(`${argv.join(" ")} matches ${expected}`, async () => expected.test(await manager.run(argv)));
+  }
+
+  const untilWorkerIs = (state: string): Promise<void> => untilOutput(["node", "ls", "--format", "{{.Hostname}} {{.Status}}"], new RegExp(`w1 ${state}`));
+  const untilReplicas = (count: string): Promise<void> => untilOutput(["service", "ls", "--format", "{{.Replicas}}"], new RegExp(`^${count}$`));
+  const listTasks = (): Promise<string> => manager.run(["service", "ps", "app", "--format", "{{.ID}} {{.Node}} {{.DesiredState}}"]);
+
+  before(async () => {
+    const network = await freeLoopback();
+    manager = new Machine({ name: "m1", address: `${network}.1`, directory: join(directory, "m1") });
+    worker = new Machine({ name: "w1", address: `${network}.2`, directory: join(directory, "w1") });
+    await Promise.all([manager.start(), worker.start()]);
+    await manager.run(["swarm", "init", "--listen-addr", manager.address, "--restart-grace", "10m"]);
+    await worker.join(manager, "worker");
+    await manager.run(["service", "create", "-d", "--name", "app", "--constraint", "node.role==worker", "process", "sleep", "300"]);
+    await untilReplicas("1/1");
+  });
+
+  after(async () => {
+    if (!worker.program.running) await worker.start();
+    await worker.try(["swarm", "leave", "--force"]);
+    await Promise.all([manager.kill(), worker.kill()]);
+    removeFolder(directory);
+  });
+
+  it("keeps the task after SIGTERM although gossip reports a failure", async () => {
+    const tasks = await listTasks();
+    await worker.stop();
+    await untilWorkerIs("Unknown");
+    await untilOutput(["members"], /w1 .* failed/);
+    assert.match(await manager.run(["why", "w1"]), /restart grace period/);
+    await worker.start();
+    await untilWorkerIs("Ready");
+    assert.equal(await listTasks(), tasks);
+  });
+
+  it("marks the node down without a grace period after kvorum leave", async () => {
+    assert.match(await (await fetch(`http://${manager.address}:8500/v1/engine/swarm`)).text(), /"kvorum.restart-grace":\s*"10m0s"/);
+    await worker.run(["leave"]);
+    await untilWorkerIs("Down");
+    await until("the agent has exited", () => !worker.program.running);
+  });
+});

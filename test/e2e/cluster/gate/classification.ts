@@ -1,0 +1,116 @@
+import assert from "node:assert/strict";
+import type { Route } from "../../../../src/api/consul/route.ts";
+import type { MethodName } from "../../../../src/model/index.ts";
+
+// The expected class of every route and RPC method, for the sample request of each. The tables are
+// independent of the product's rules, so a new route or method fails until it is listed here.
+
+const ROUTES = {
+  open: `
+    GET,PUT,DELETE /v1/kv/*key; PUT /v1/txn; PUT /v1/session/create;
+    PUT /v1/session/destroy/*session; PUT /v1/session/renew/*session;
+    GET /v1/session/info/*session; GET /v1/session/node/*node; GET /v1/session/list;
+    PUT /v1/catalog/register; PUT /v1/catalog/deregister; GET /v1/catalog/datacenters;
+    GET /v1/catalog/nodes; GET /v1/catalog/services; GET /v1/catalog/service/*service;
+    GET /v1/catalog/connect/*service; GET /v1/catalog/node/*node;
+    GET /v1/catalog/node-services/*node; GET /v1/health/node/*node;
+    GET /v1/health/checks/*service; GET /v1/health/state/*state; GET /v1/health/service/*service;
+    GET /v1/health/connect/*service; GET /v1/health/services; GET /v1/internal/ui/nodes;
+    GET /v1/internal/ui/node/*node; GET /v1/internal/ui/services; GET,POST /v1/query;
+    GET,PUT,DELETE,OPTIONS,* /v1/query/*query; GET /v1/status/leader; GET /v1/status/peers;
+    GET /v1/operator/raft/configuration; GET /v1/operator/kvorum/raft;
+    GET /v1/operator/autopilot/configuration; GET /v1/operator/autopilot/health;
+    GET /v1/agent/self; GET /v1/agent/members; GET /v1/agent/suspicions; GET /v1/agent/metrics;
+    GET /v1/agent/host; GET /v1/agent/services; GET /v1/agent/service/*id;
+    PUT /v1/agent/service/deregister/*id; PUT /v1/agent/service/maintenance/*id;
+    GET /v1/agent/checks; GET /v1/agent/check/transitions/*id;
+    PUT /v1/agent/check/deregister/*id; PUT /v1/agent/check/pass/*id;
+    PUT /v1/agent/check/warn/*id; PUT /v1/agent/check/fail/*id; PUT /v1/agent/check/update/*id;
+    PUT /v1/agent/maintenance; GET /v1/agent/health/service/id/*id;
+    GET /v1/agent/health/service/name/*name; PUT /v1/event/fire/*name; GET /v1/event/list;
+    GET /v1/agent/journal; GET /v1/watch; GET /v1/coordinate/datacenters;
+    GET /v1/coordinate/nodes; GET /v1/coordinate/node/*node; PUT /v1/coordinate/update;
+    GET /v1/acl/token/self; POST /v1/acl/login; POST /v1/acl/logout; GET /v1/acl/replication;
+    POST /v1/internal/acl/authorize; GET /v1/agent/connect/ca/roots;
+    GET /v1/agent/connect/ca/leaf/*name; GET /v1/connect/ca/roots;
+    GET,PUT /v1/connect/ca/configuration; GET,POST /v1/discovery-chain/*name;
+    POST /v1/agent/connect/authorize; GET /v1/catalog/gateway-services/*name;
+    GET /v1/health/ingress/*name; GET /v1/internal/ui/gateway-services-nodes/*name;
+    GET /v1/internal/federation-states; GET /v1/internal/federation-states/mesh-gateways;
+    GET /v1/internal/federation-state/*name; PUT /v1/config; GET,DELETE /v1/config/*name;
+    GET,POST /v1/connect/intentions; GET /v1/connect/intentions/match;
+    GET /v1/connect/intentions/check; GET,PUT,DELETE /v1/connect/intentions/*id;
+    GET /v1/openapi.json;
+  `,
+  registration: `
+    PUT /v1/agent/service/register; PUT /v1/agent/check/register;
+  `,
+  admin: `
+    GET /v1/internal/ui/list/*of; DELETE /v1/operator/raft/peer; PUT /v1/operator/kvorum/server;
+    PUT /v1/operator/kvorum/transfer-leader; GET /v1/operator/kvorum/trace;
+    PUT /v1/operator/autopilot/configuration; GET,POST,PUT,DELETE /v1/operator/keyring;
+    GET,PUT /v1/snapshot; GET /v1/agent/monitor; PUT /v1/agent/reload;
+    PUT /v1/agent/join/*address; PUT /v1/agent/force-leave/*node; PUT /v1/agent/leave;
+    PUT /v1/agent/token/*name; GET,POST,DELETE /v1/engine/*path; GET /v1/acl/tokens;
+    PUT /v1/acl/token; GET,PUT,DELETE /v1/acl/token/*id; GET /v1/acl/policies;
+    PUT /v1/acl/policy; GET,PUT,DELETE /v1/acl/policy/*id; GET /v1/acl/policy/name/*name;
+    GET /v1/acl/roles; PUT /v1/acl/role; GET /v1/acl/role/name/*name;
+    GET,PUT,DELETE /v1/acl/role/*id; GET /v1/acl/binding-rules; PUT /v1/acl/binding-rule;
+    GET,PUT,DELETE /v1/acl/binding-rule/*id; GET /v1/acl/auth-methods; PUT /v1/acl/auth-method;
+    GET,PUT,DELETE /v1/acl/auth-method/*name; PUT /v1/acl/create; PUT /v1/acl/update;
+    PUT /v1/acl/destroy/*id; GET /v1/acl/info/*id; PUT /v1/acl/clone/*id; GET /v1/acl/list;
+    POST /v1/acl/rules/translate; GET /v1/acl/rules/translate/*id; GET /debug/pprof/*profile;
+  `,
+  bootstrap: `
+    PUT /v1/acl/bootstrap;
+  `,
+};
+
+const METHODS = {
+  open: `
+    KV.Apply; KV.Get; KV.List; KV.Keys; Session.Create; Session.Destroy; Session.Renew;
+    Session.Get; Session.List; Session.Node; Txn.Apply; Txn.Read; Catalog.Register;
+    Catalog.Deregister; Catalog.Datacenters; Catalog.Nodes; Catalog.Services;
+    Catalog.ServiceNodes; Catalog.NodeServices; Health.Node; Health.Checks; Health.State;
+    Health.ServiceNodes; Health.Instances; Internal.Nodes; Internal.Node; Internal.Services;
+    Coordinate.Update; Coordinate.ListNodes; Coordinate.Node; Coordinate.Datacenters;
+    Query.Create; Query.Update; Query.Delete; Query.Get; Query.List; Query.Resolve;
+    Query.Instances; Query.Execute; Journal.Read; Event.Fire; Acl.Self; Acl.Resolve;
+    Acl.Replication; Acl.Login; Acl.Logout; Swarm.Authorities; Swarm.Restricted; Status.Leader;
+    Status.Peers; Status.Server; Operator.RaftServers; Operator.RaftConfiguration;
+    Operator.AutopilotGetConfig; Operator.AutopilotHealth;
+  `,
+  admin: `
+    Acl.Read; Acl.Write; Acl.Delete; Swarm.Request; Swarm.Services; Swarm.Tasks; Swarm.Nodes;
+    Swarm.TakeLogs; Operator.RaftTrace; Operator.Keyring; Operator.RaftRemovePeer;
+    Operator.RaftAddPeer; Operator.RaftTransferLeader; Operator.AutopilotSetConfig;
+  `,
+  managers: `
+    Acl.Bootstrap; Acl.Introduce; Swarm.Admit; Status.Pledge;
+  `,
+  own: `
+    Swarm.Report; Swarm.Assignments; Swarm.JoinVersion; Swarm.Networks; Swarm.RenewToken;
+    Swarm.TellLogs; Swarm.Traffic; Swarm.Attach; Swarm.NameAttached; Swarm.Detach; Swarm.Retire;
+  `,
+};
+
+export type RouteClass = keyof typeof ROUTES;
+export type MethodClass = keyof typeof METHODS;
+
+export function classOfRoute({ method, path }: Pick<Route, "method" | "path">): RouteClass {
+  return findClass(ROUTES, `${method} ${path}`, (entry) => {
+    const [methods = "", listed] = entry.split(" ");
+    return listed === path && methods.split(",").includes(method);
+  });
+}
+
+export function classOfMethod(method: MethodName): MethodClass {
+  return findClass(METHODS, method, (entry) => entry === method);
+}
+
+function findClass<Class extends string>(table: Readonly<Record<Class, string>>, name: string, matches: (entry: string) => boolean): Class {
+  const classes = Object.keys(table) as Class[];
+  const found = classes.find((each) => table[each].split(";").some((entry) => matches(entry.trim())));
+  assert.ok(found !== undefined, `${name} has no class: add it to test/e2e/cluster/gate/classification.ts`);
+  return found;
+}

@@ -1,0 +1,62 @@
+import { randomUUID } from "node:crypto";
+import type { Route } from "../../../../src/api/consul/route.ts";
+import { meshRoutes } from "../../../../src/api/consul/routes/mesh.ts";
+import { COORDINATE, NODE, type SampleTargets } from "./guarded-server.ts";
+
+/** Routes that need no permission. */
+export const OPEN_ROUTES: ReadonlySet<string> = new Set([
+  "GET /v1/status/leader",
+  "GET /v1/status/peers",
+  "GET /v1/catalog/datacenters",
+  "GET /v1/coordinate/datacenters",
+  "GET /v1/acl/replication",
+  "GET /v1/acl/token/self",
+  "GET /v1/openapi.json",
+  "OPTIONS /v1/query/*query",
+  "* /v1/query/*query",
+  "POST /v1/internal/acl/authorize", // tells a token its own permissions
+  ...meshRoutes.map(({ method, path }) => `${method} ${path}`), // constant answers: there is no service mesh
+]);
+
+/** Refusals and filtered answers that have another form than 403 or an empty list, most of them because Consul's have. */
+export const OTHER_REFUSALS: readonly (readonly [route: RegExp, answer: RegExp])[] = [
+  [/\/operator\/keyring$/, /^500 .*denied/],
+  [/\/txn$/, /^409 .*Permission denied/],
+  [/\/node-services\//, /^200 \{"Node":null,"Services":null\}$/],
+  [/\/ui\/node\//, /^404$/],
+  [/\/ui\/list\//, /^200 \{"Total":0,/],
+  [/\/watch$/, /"Status":403/],
+];
+
+const BODIES: readonly (readonly [path: RegExp, body: unknown])[] = [
+  [/txn/, [{ KV: { Verb: "set", Key: "web", Value: "" } }]],
+  [/catalog/, { Node: NODE, Address: "127.0.0.1" }],
+  [/query/, { Name: "web", Service: { Service: "web" } }],
+  [/keyring/, { Key: Buffer.alloc(32).toString("base64") }],
+  [/check\/register/, { Name: "web", TTL: "1h" }],
+  [/check\/update/, { Status: "critical" }],
+  [/coordinate/, COORDINATE],
+  [/acl\/update/, { ID: randomUUID() }],
+  [/service\/register|policy|role|auth-method/, { Name: "web" }],
+];
+
+/** A valid request for a route, so that nothing but access control can refuse it. */
+export function sampleFor({ method, path }: Route, { ids, server }: SampleTargets): { readonly target: string; readonly body?: string } {
+  const names: Readonly<Record<string, string>> = {
+    ...ids,
+    node: NODE,
+    state: "any",
+    path: "services",
+    of: "deployments",
+    profile: "heap",
+    address: server.address,
+  };
+  const name = (placeholder: string): string => {
+    if (path.startsWith("/v1/agent/token/")) return "default";
+    return path.startsWith("/v1/acl/") && placeholder === "id" ? randomUUID() : (names[placeholder] ?? "web");
+  };
+  const queries = { watch: "on=kv/web", maintenance: "enable=true", "raft/peer": `id=${randomUUID()}`, "kvorum/server": `address=${server.serverAddress}` };
+  const query = Object.entries(queries).find(([part]) => path.includes(part))?.[1] ?? "";
+  const target = `${path.replace(/\*(\w+)/, (_, placeholder: string) => name(placeholder))}?${query}`;
+  return method === "GET" ? { target } : { target, body: JSON.stringify(BODIES.find(([pattern]) => pattern.test(path))?.[1] ?? {}) };
+}

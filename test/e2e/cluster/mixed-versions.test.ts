@@ -1,0 +1,197 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { describe, it } from "node:test";
+import { Cluster, voters } from "../../support/cluster.ts";
+import { OLD_BUILDS, type OldBuild, oldProgram } from "../../support/old-builds.ts";
+import { PROGRAM } from "../../support/programs.ts";
+import { ServerProcess } from "../../support/server-process.ts";
+import { until } from "../../support/until.ts";
+import { checkRequests } from "./mixed-requests.ts";
+import { cli, countInLog, readFormat, transferLeadership, tryCli, waitUntilHealthy, withLogs } from "./upgrade-support.ts";
+import { Writers } from "./writers.ts";
+
+/** A short log makes a server that was down catch up by snapshot. */
+const CONFIG = {
+  raft_snapshot_threshold: 30,
+  raft_trailing_logs: 5,
+  // The scenario chooses the leader; a busy machine should not cause elections.
+  performance: { raft_multiplier: 3 },
+  autopilot: { server_stabilization_time: "100ms", cleanup_dead_servers: false },
+};
+const UPGRADE_REQUIRED = /runs an older version of Kvorum/;
+
+/** Three servers of an earlier release under write load, with an old and a new client agent. */
+class Scenario {
+  readonly cluster: Cluster;
+  readonly writers: Writers;
+  readonly clients: readonly ServerProcess[];
+  readonly build: OldBuild;
+  readonly old: string;
+  #round = 0;
+
+  constructor(cluster: Cluster, build: OldBuild, old: string) {
+    this.cluster = cluster;
+    this.build = build;
+    this.old = old;
+    this.writers = new Writers(cluster, 1, 50);
+    this.clients = [this.createAgent("old-client", 11, old, false), this.createAgent("new-client", 12, PROGRAM, false)];
+    for (const client of this.clients) this.start(client, client.executable);
+  }
+
+  server(index: number): ServerProcess {
+    return this.cluster.servers[index] ?? assert.fail();
+  }
+
+  createAgent(name: string, host: number, program: string, server: boolean): ServerProcess {
+    const { address, folder } = this.server(0);
+    const config = { server, retry_join: this.cluster.servers.map((one) => one.address) };
+    return new ServerProcess({ program, name, config, address: address.replace(/\d+$/, String(host)), folder: join(folder, "..", name) });
+  }
+
+  start(agent: ServerProcess, program: string): void {
+    agent.executable = program;
+    const hasOrchestrator = program === PROGRAM || this.build !== "2c957f3";
+    agent.start(hasOrchestrator ? ["-engine=none"] : []);
+  }
+
+  /** Restarts a follower as `program`, after the leader has compacted the entries that it missed. */
+  async restartBySnapshot(follower: ServerProcess, program: string): Promise<void> {
+    await follower.stop();
+    const leader = await this.cluster.leader();
+    const stored = countInLog(leader, "Snapshot stored");
+    // Large values reach the share of the last snapshot's size that triggers the next one sooner.
+    await until("the leader compacts its log", async () => {
+      await leader.api.put("filler", `${Math.random()}`.padEnd(20_000));
+      return countInLog(leader, "Snapshot stored") >= stored + 2;
+    });
+    const installed = countInLog(follower, "Snapshot installed");
+    this.start(follower, program);
+    await until(`${follower.name} installs a snapshot`, () => countInLog(follower, "Snapshot installed") > installed);
+    await waitUntilHealthy(this.cluster);
+  }
+
+  async restart(server: ServerProcess, program: string): Promise<void> {
+    await server.stop();
+    this.start(server, program);
+    await server.answers();
+    await waitUntilHealthy(this.cluster);
+  }
+
+  /** Exercises keys, sessions, the catalog and removals through the old and the new client agent. */
+  async checkClients(): Promise<void> {
+    const leader = await this.cluster.leader();
+    const isInCatalog = async (name: string): Promise<boolean> => ((await leader.api.json("GET", `/v1/catalog/service/${name}`)) as unknown[]).length > 0;
+    const round = ++this.#round;
+    const check = async ({ api, name: node }: ServerProcess): Promise<void> => {
+      const name = `${node}-${round}`;
+      await until(`${node} writes`, () => api.put(name, "value"));
+      assert.equal(await api.get(name), "value");
+      await api.ask("PUT", "/v1/agent/service/register", { body: JSON.stringify({ Name: name }) });
+      await until(`${name} is in the catalog`, () => isInCatalog(name));
+      await checkRequests(api, node);
+      const session = await until("a session", async () => (await api.json("PUT", "/v1/session/create")) as { readonly ID: string });
+      assert(await api.put(name, "locked", `?acquire=${session.ID}`));
+      await leader.api.json("PUT", "/v1/catalog/deregister", { body: JSON.stringify({ Node: node, ServiceID: name }) });
+      await until(`${node} drops the service`, async () => (await api.ask("GET", `/v1/agent/service/${name}`)).status === 404);
+    };
+    await Promise.all(this.clients.map(check));
+  }
+
+  /** Runs common commands of one version's CLI against an agent of the other version. */
+  async checkCli(program: string, agent: ServerProcess): Promise<void> {
+    const [members, peers] = await Promise.all([
+      cli(program, agent, "members"),
+      cli(program, agent, "operator", "raft", "list-peers"),
+      cli(program, agent, "kv", "put", "cli", agent.name),
+      cli(program, agent, "snapshot", "save", join(agent.folder, "cli.snap")),
+    ]);
+    assert.match(members, /old-client/);
+    assert.match(peers, /leader/);
+    assert.equal(await agent.api.get("cli"), agent.name);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.writers.stop();
+    for (const client of this.clients) await client.kill();
+  }
+}
+
+async function upgradeOneServer(scenario: Scenario): Promise<void> {
+  const { cluster, old } = scenario;
+  const [upgraded, second, third] = [scenario.server(0), scenario.server(1), scenario.server(2)];
+
+  // An old leader, which sends a snapshot to a new follower.
+  await transferLeadership(cluster, third);
+  await scenario.restartBySnapshot(upgraded, PROGRAM);
+  await scenario.checkClients();
+  await scenario.checkCli(PROGRAM, second);
+
+  // A new leader, which sends a snapshot to an old follower.
+  await transferLeadership(cluster, upgraded);
+  await scenario.checkClients();
+  const created = await tryCli(PROGRAM, upgraded, "network", "create", "--driver=overlay", "mixed");
+  if (scenario.build === "2c957f3") assert.match(created.stderr, UPGRADE_REQUIRED);
+  else assert(created.ok, created.stderr);
+  await scenario.restartBySnapshot(second, old);
+  await scenario.checkCli(old, upgraded);
+  assert.equal(cluster.running.length, 3);
+  assert.deepEqual(cluster.servers.map(readFormat), [1, 1, 1]);
+
+  // The old build still opens a data directory that the new build has led.
+  await scenario.restart(upgraded, old);
+}
+
+async function upgradeAllServers(scenario: Scenario): Promise<void> {
+  const { cluster, old } = scenario;
+  for (const server of cluster.servers) await scenario.restart(server, PROGRAM);
+  await until("every server raises its format", () => cluster.servers.every((server) => readFormat(server) === 3));
+  await scenario.checkClients();
+  await scenario.checkCli(old, scenario.server(1));
+
+  // New features stay available to a leader that has never heard from one of the servers.
+  const stopped = await cluster.leader();
+  await stopped.stop();
+  const leader = await cluster.leader();
+  await cli(PROGRAM, leader, "network", "create", "--driver=overlay", "upgraded");
+
+  scenario.start(stopped, old);
+  await until("the old build exits", () => !stopped.running);
+  assert.match(stopped.logTail(5), /format 3 is newer than/);
+  scenario.start(stopped, PROGRAM);
+  await waitUntilHealthy(cluster);
+}
+
+async function checkOldServerIsRejected(scenario: Scenario): Promise<void> {
+  const late = scenario.createAgent("late", 13, scenario.old, true);
+  try {
+    scenario.start(late, scenario.old);
+    await late.answers();
+    const leader = await scenario.cluster.leader();
+    const { body } = await leader.api.ask("PUT", `/v1/operator/kvorum/server?address=${late.serverAddress}`);
+    assert.match(body.toString(), UPGRADE_REQUIRED);
+    await until("autopilot rejects it too", () => UPGRADE_REQUIRED.test(leader.logTail(200)));
+    assert.equal((await voters(leader)).length, 3);
+    assert(late.running);
+  } finally {
+    await late.kill();
+  }
+}
+
+describe("a rolling upgrade", { concurrency: true }, () => {
+  for (const build of OLD_BUILDS) {
+    it(`from ${build} keeps the cluster available with the leader on either side`, { timeout: 340_000 }, async (t) => {
+      const old = await oldProgram(t, build);
+      if (old === undefined) return;
+      const config = build === "2c957f3" ? CONFIG : { ...CONFIG, engine: "none" };
+      await using cluster = await Cluster.form({ servers: 3, program: old, config });
+      await using scenario = new Scenario(cluster, build, old);
+      await withLogs([...cluster.servers, ...scenario.clients], async () => {
+        await upgradeOneServer(scenario);
+        await upgradeAllServers(scenario);
+        await checkOldServerIsRejected(scenario);
+        await scenario.writers.stop();
+        await scenario.writers.check();
+      });
+    });
+  }
+});

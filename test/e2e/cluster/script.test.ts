@@ -1,0 +1,71 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { describe, it } from "node:test";
+import { ROOT } from "../../architecture/files.ts";
+import { freeLoopback } from "../../support/addresses.ts";
+import { Api } from "../../support/api.ts";
+import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { PROGRAM } from "../../support/programs.ts";
+import { until } from "../../support/until.ts";
+
+type Cluster = (...words: readonly string[]) => { readonly status: number | null; readonly stdout: string };
+
+function clusterIn(folder: string, net: string): Cluster {
+  const script = join(ROOT, "scripts", "cluster.ts");
+  return (...words) =>
+    spawnSync(process.execPath, ["--import", "tsx", script, ...words, "--net", net, "--state", join(folder, "state")], {
+      cwd: ROOT,
+      encoding: "utf8",
+      timeout: 180_000,
+    });
+}
+
+describe("npm run cluster", () => {
+  it("starts three servers that vote with one command, keeps their data over down and up, and stops them with another", async () => {
+    const folder = scratchFolder("script");
+    const net = await freeLoopback();
+    const cluster = clusterIn(folder, net);
+    const api = new Api(`${net}.2`);
+    try {
+      const up = cluster("up", "3");
+      assert.equal(up.status, 0, up.stdout);
+      assert.match(up.stdout, /leader/);
+      assert.match(cluster("up", "3").stdout, /A cluster runs already: n1, n2, n3/);
+      assert.equal(await api.put("kept", "yes"), true);
+      assert.match(cluster("down").stdout, /Stopped n1, n2, n3/);
+      assert.equal(cluster("up", "3").status, 0);
+      const again = new Api(`${net}.2`);
+      assert.equal(await again.get("kept"), "yes");
+      again.close();
+      assert.match(cluster("down", "--wipe").stdout, /removed their data/);
+      assert.ok(!existsSync(join(folder, "state")));
+    } finally {
+      cluster("down");
+      api.close();
+      removeFolder(folder);
+    }
+  });
+
+  it("leaves an agent alone that runs at one of its addresses", async () => {
+    const folder = scratchFolder("script");
+    const net = await freeLoopback();
+    const args = ["agent", "-dev", `-bind=${net}.1`, `-client=${net}.1`, "-dns-port=-1"];
+    const agent = new RunningProgram({ command: PROGRAM, args, logFile: join(folder, "agent.log") });
+    const api = new Api(`${net}.1`);
+    const cluster = clusterIn(folder, net);
+    try {
+      await until("the agent takes keys", () => api.put("mine", "yes").catch(() => false));
+      const up = cluster("up", "3");
+      assert.match(up.stdout, new RegExp(`^An agent runs already at http://${net.replaceAll(".", "\\.")}\\.1:8500\\.`));
+      assert.equal(up.status, 1);
+      assert.match(cluster("status").stdout, /No cluster was started here/);
+    } finally {
+      cluster("down");
+      api.close();
+      await agent.terminate();
+      removeFolder(folder);
+    }
+  });
+});

@@ -1,0 +1,83 @@
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { readdirSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { freeLoopback } from "../../support/addresses.ts";
+import { Api } from "../../support/api.ts";
+import { isAlive, RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { PROGRAM } from "../../support/programs.ts";
+import { until } from "../../support/until.ts";
+
+/** A dev agent on a machine without a container engine, and the three commands that a newcomer tries first. */
+describe("services of a dev agent", { timeout: 120_000 }, () => {
+  let folder = "";
+  let address = "";
+  let agent: RunningProgram;
+  let api: Api;
+
+  before(async () => {
+    folder = scratchFolder("services-run");
+    address = `${await freeLoopback()}.1`;
+    agent = new RunningProgram({
+      command: PROGRAM,
+      args: ["agent", "-dev", `-bind=${address}`, `-client=${address}`, "-node=one", "-dns-port=-1", "-engine=none"],
+      logFile: join(folder, "log"),
+    });
+    api = new Api(address);
+    await until("a leader", async () => (await api.leader()) !== "");
+  });
+
+  after(async () => {
+    api.close();
+    await agent.kill();
+    removeFolder(folder);
+  });
+
+  const kvorum = (...argv: readonly string[]): Promise<{ readonly code: number | null; readonly out: string; readonly err: string }> =>
+    new Promise((resolve) => {
+      const child = spawn(PROGRAM, argv, { env: { ...process.env, KVORUM_HTTP_ADDR: `${address}:8500` } });
+      const texts = { out: "", err: "" };
+      child.stdout.on("data", (text: Buffer) => (texts.out += text.toString()));
+      child.stderr.on("data", (text: Buffer) => (texts.err += text.toString()));
+      child.on("close", (code) => resolve({ code, ...texts }));
+    });
+
+  it("are waited for until they are complete when they are jobs", async () => {
+    const { code, out } = await kvorum("service", "create", "--name", "job", "--mode", "replicated-job", "--replicas", "2", "process", "echo", "done");
+    assert.equal(code, 0);
+    assert.match(out, /\njob progress: 2 out of 2 complete\njob: complete\n$/);
+    assert.match((await kvorum("service", "logs", "job")).out, /^job\.[12]\.[a-z0-9]{12}@one {4}\| done\njob\.[12]\.[a-z0-9]{12}@one {4}\| done\n$/);
+    assert.equal((await kvorum("service", "rm", "job")).code, 0);
+  });
+
+  it("are created as processes, listed and explained, serve, and end with the agent", async () => {
+    const created = await kvorum("service", "create", "--name", "web", "--replicas", "3", "process", "node", "examples/hello-server.js");
+    assert.deepEqual([created.code, created.err], [0, ""]);
+    assert.match(created.out, /^[a-z0-9]{25}\n[\s\S]*overall progress: 3 out of 3 tasks\n[\s\S]*verify: Service converged\n$/);
+
+    const { out: listed } = await kvorum("service", "ps", "web");
+    const rows = [...listed.matchAll(/^[a-z0-9]{12} {3}web\.(\d) +process +\S+ +Running +Running .* ago +\*:(\d+)->\2\/tcp$/gm)];
+    assert.deepEqual(
+      rows.map(([, slot]) => slot),
+      ["1", "2", "3"],
+      listed,
+    );
+    for (const [, slot, port] of rows) {
+      const answer = await fetch(`http://${address}:${port}/`);
+      assert.match(await answer.text(), new RegExp(`^Hello from web\\.${slot}\\.`));
+    }
+    assert.match((await kvorum("why", "web.2")).out, /^web\.2: Runs on \S+; the service asks for 3 replicas/);
+
+    const tasks = (await api.json("GET", "/v1/engine/tasks")) as { readonly Status: { readonly ContainerStatus: { readonly PID: number } } }[];
+    const processes = tasks.map((task) => task.Status.ContainerStatus.PID);
+    assert(processes.length === 3 && processes.every(isAlive));
+    await agent.terminate();
+    assert.deepEqual(processes.filter(isAlive), []);
+    assert.deepEqual(
+      readdirSync(tmpdir()).filter((name) => name.startsWith("kvorum-") && name.includes(`-${address}-`)),
+      [],
+    );
+  });
+});

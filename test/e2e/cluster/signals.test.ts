@@ -1,0 +1,66 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { existsSync, writeFileSync } from "node:fs";
+import { createServer, type Server } from "node:net";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { freeLoopback } from "../../support/addresses.ts";
+import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { PROGRAM } from "../../support/programs.ts";
+
+describe("a signal to an agent that is still starting", { timeout: 120_000 }, () => {
+  let folder = "";
+  let silent: Server;
+
+  before(async () => {
+    folder = scratchFolder("signals");
+    silent = createServer();
+    silent.listen(8301, `${await freeLoopback()}.1`);
+    await once(silent, "listening");
+  });
+  after(() => {
+    silent.close();
+    removeFolder(folder);
+  });
+
+  for (const [kind, signal, code] of [
+    ["server", "SIGTERM", 0],
+    ["server", "SIGINT", 0],
+    ["client", "SIGINT", 0],
+  ] as const) {
+    it(`ends it on ${signal} as a ${kind} with exit code ${code}, in order; SIGHUP does not`, async () => {
+      const address = `${await freeLoopback()}.1`;
+      const at = silent.address();
+      assert(at !== null && typeof at === "object");
+      const data = join(folder, `${kind}-${signal}`);
+      const pidFile = `${data}.pid`;
+      const file = `${data}.json`;
+      // whom it is to join takes its connection and says nothing
+      const settings = { data_dir: data, pid_file: pidFile, server: kind === "server", bootstrap: kind === "server", start_join: [at.address] };
+      writeFileSync(file, JSON.stringify({ ...settings, bind_addr: address, client_addr: address, disable_update_check: true }));
+      const agent = new RunningProgram({ command: PROGRAM, args: ["agent", `-config-file=${file}`], logFile: `${data}.log` });
+
+      await once(silent, "connection");
+      // its own log is held back until it has started, the stream of it is not
+      const monitor = await fetch(`http://${address}:8500/v1/agent/monitor?loglevel=error`);
+      agent.signal("SIGHUP");
+      await readUntil(monitor, "Caught a signal: signal=SIGHUP");
+      agent.signal(signal);
+
+      assert.deepEqual(await agent.exited, { code, signal: null }, agent.log());
+      assert.match(agent.log(), /Caught a signal: signal=SIGHUP[\s\S]*Stopped by a signal during the start/);
+      for (const left of [join(data, "lock"), pidFile]) assert.equal(existsSync(left), false, left);
+    });
+  }
+});
+
+/** Reads an answer that goes on until this text has come, and leaves it. */
+async function readUntil({ body }: Response, text: string): Promise<void> {
+  assert(body !== null);
+  let read = "";
+  for await (const part of body) {
+    read += Buffer.from(part).toString();
+    if (read.includes(text)) return;
+  }
+  assert.fail(`The answer ended without "${text}": ${read}`);
+}

@@ -1,0 +1,184 @@
+import { execFile } from "node:child_process";
+import { mkdirSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { RunningProgram } from "../../support/processes.ts";
+import { PROGRAM } from "../../support/programs.ts";
+import { until } from "../../support/until.ts";
+import { docker, engineProgram, removeCgroups } from "./daemon.ts";
+
+export interface HostOptions {
+  readonly name: string;
+  readonly address: string;
+  /** Of the network. */
+  readonly namespace: string;
+  /** The host's disk; its path should be short, since sockets are below it. */
+  readonly folder: string;
+  /** False: it has an agent alone. */
+  readonly hasEngine?: boolean;
+  /** Replaces the default dockerd and its flags for networking and live restore. */
+  readonly engineCommand?: readonly string[];
+  /** Replaces the default agent flags that speed up elections. */
+  readonly agentFlags?: readonly string[];
+}
+
+/** Managers vote soon, and find a new leader soon. */
+const QUICK = 'autopilot { server_stabilization_time = "100ms" } performance { raft_multiplier = 1 }';
+
+/**
+ * Sets up the host and then reaps orphans as its PID 1. The host is its own name server, so that
+ * no lookup (of a registry, for example) leaves the test network.
+ */
+const INIT = [
+  'hostname "$0"',
+  "mount --make-rprivate /",
+  'echo "nameserver $1" > "$2"',
+  'mount --bind "$2" /etc/resolv.conf',
+  "mount -t tmpfs tmpfs /run",
+  "while :; do sleep 1000 & wait; done",
+].join(" && ");
+
+/**
+ * A machine of its own, made of namespaces for network, mounts, processes and host name, with an engine and an agent beside it. Each can be stopped and started
+ * while the other and the containers live on.
+ */
+export class Host implements AsyncDisposable {
+  readonly name: string;
+  readonly address: string;
+  /** The executable that `startAgent` runs. Tests change it to upgrade the host. */
+  program = PROGRAM;
+  readonly #options: HostOptions;
+  #init: RunningProgram | undefined;
+  #engine: RunningProgram | undefined;
+  #agent: RunningProgram | undefined;
+
+  constructor(options: HostOptions) {
+    this.#options = options;
+    this.name = options.name;
+    this.address = options.address;
+    mkdirSync(options.folder, { recursive: true });
+  }
+
+  async start(): Promise<void> {
+    const { folder, namespace } = this.#options;
+    rmSync(join(folder, "x"), { recursive: true, force: true });
+    // After a power cut, another process may have the recorded PID, and dockerd would refuse to start.
+    rmSync(join(folder, "x.pid"), { force: true });
+    this.#init = new RunningProgram({
+      command: "unshare",
+      args: [
+        "--mount",
+        "--pid",
+        "--uts",
+        "--fork",
+        "--mount-proc",
+        "--kill-child=KILL",
+        "sh",
+        "-c",
+        INIT,
+        this.name,
+        this.address,
+        join(folder, "resolv.conf"),
+      ],
+      logFile: join(folder, "init.log"),
+      namespace,
+    });
+    const { pid } = this.#init;
+    await until("the host's first process sleeps", () => commandOf(childOf(childOf(pid))) === "sleep", 30_000, 10);
+    if (this.#options.hasEngine !== false) await this.startEngine();
+    await this.startAgent();
+  }
+
+  /** Its containers live on when it stops. */
+  async startEngine(): Promise<void> {
+    const { folder } = this.#options;
+    const folders = ["--data-root", join(folder, "d"), "--exec-root", join(folder, "x"), "-p", join(folder, "x.pid")];
+    const network = ["--userland-proxy=false", "--iptables=false", "--ip6tables=false"];
+    const command = this.#options.engineCommand ?? [engineProgram(), ...network, "--live-restore"];
+    this.#engine = this.#run("engine", [...command, ...folders, "-H", this.#socket, "--cgroup-parent", this.#cgroup]);
+    await until(`the engine of ${this.name} answers`, async () => (await this.engine("version", "--format", "{{.Server.Version}}")) !== "");
+  }
+
+  async startAgent(): Promise<void> {
+    const { folder, name, address, hasEngine = true, agentFlags = [`-hcl=${QUICK}`] } = this.#options;
+    const own = [`-node=${name}`, `-data-dir=${join(folder, "k")}`, `-bind=${address}`, `-client=${address}`, "-dns-port=-1", ...agentFlags];
+    this.#agent = this.#run("agent", [this.program, "agent", ...own, `-engine=${hasEngine ? this.#socket : "none"}`, `-engine-api=unix://${folder}/a`]);
+    await until(`the agent of ${this.name} answers`, async () => (await this.docker("version", "--format", "{{.Server.Version}}")) !== "");
+  }
+
+  stopEngine(): Promise<void> {
+    return terminate(this.#engine);
+  }
+
+  signalEngine(signal: "SIGSTOP" | "SIGCONT"): void {
+    const pid = childOf(this.#engine?.pid ?? 0);
+    if (pid === 0) throw new Error(`The engine of ${this.name} is not running`);
+    process.kill(pid, signal);
+    // nsenter stops itself when its child stops, and has to be resumed too.
+    if (signal === "SIGCONT") this.#engine?.signal(signal);
+  }
+
+  stopAgent(): Promise<void> {
+    return terminate(this.#agent);
+  }
+
+  /** The docker command at the agent. */
+  docker(...args: readonly string[]): Promise<string> {
+    return docker(`unix://${this.#options.folder}/a`, args);
+  }
+
+  /** The docker command at the engine itself. */
+  engine(...args: readonly string[]): Promise<string> {
+    return docker(this.#socket, args);
+  }
+
+  /** Runs a command on it, and gives its output. */
+  async command(command: string, ...args: readonly string[]): Promise<string> {
+    const { stdout } = await promisify(execFile)("nsenter", [...this.#place(), command, ...args], { encoding: "utf8" });
+    return stdout;
+  }
+
+  /** Ends everything on it at once, as a power cut does. */
+  async kill(): Promise<void> {
+    await this.#init?.kill();
+    await Promise.all([this.#engine?.exited, this.#agent?.exited]);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.kill();
+    await removeCgroups(this.#cgroup);
+  }
+
+  #run(what: string, words: readonly string[]): RunningProgram {
+    return new RunningProgram({ command: "nsenter", args: [...this.#place(), ...words], logFile: join(this.#options.folder, `${what}.log`) });
+  }
+
+  /** For `nsenter`. */
+  #place(): readonly string[] {
+    return ["--target", String(childOf(this.#init?.pid ?? 0)), "--mount", "--pid", "--uts", "--net", "--"];
+  }
+
+  get #socket(): string {
+    return `unix://${this.#options.folder}/s`;
+  }
+
+  get #cgroup(): string {
+    return `/kvorum-test-${this.#options.namespace}`;
+  }
+}
+
+/** A signal for nsenter does not reach the program that it has started in other namespaces. */
+async function terminate(program: RunningProgram | undefined): Promise<void> {
+  const pid = childOf(program?.pid ?? 0);
+  if (pid > 0) process.kill(pid, "SIGTERM");
+  await program?.exited;
+}
+
+/** 0: it has none. */
+function childOf(pid: number): number {
+  return pid === 0 ? 0 : Number(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ")[0]);
+}
+
+function commandOf(pid: number): string {
+  return readFileSync(`/proc/${pid}/comm`, "utf8").trim();
+}

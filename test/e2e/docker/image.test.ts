@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { execFile, execFileSync } from "node:child_process";
+import { cpSync, mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { after, before, describe, it, type TestContext } from "node:test";
+import { promisify } from "node:util";
+import { ROOT, textOf } from "../../architecture/files.ts";
+import { cannotRun } from "../../support/missing.ts";
+import { Network } from "../../support/network.ts";
+import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { peer } from "../../support/programs.ts";
+import { baseImageArchive, missingForBaseImage } from "./base-image.ts";
+import { Daemon, missingForDocker } from "./daemon.ts";
+
+const missing = missingForDocker() ?? missingForBaseImage();
+
+/** The Dockerfile's first stage fetches packages; in a test there is no registry, so it takes what the checkout has built. */
+function contextBelow(folder: string): string {
+  const context = join(folder, "context");
+  mkdirSync(context, { recursive: true });
+  for (const name of ["package.json", "bin", "packaging", "dist"]) cpSync(join(ROOT, name), join(context, name), { recursive: true });
+  execFileSync(process.execPath, [join(ROOT, "scripts/image-packages.mjs"), join(context, "packages")]);
+  const [, ...stages] = textOf("Dockerfile").split(/^(?=FROM )/m);
+  const [, last] = stages;
+  assert(stages.length === 2 && last !== undefined, "the Dockerfile has two stages");
+  writeFileSync(join(context, "Dockerfile"), `FROM node:20-slim AS build\nCOPY . /kvorum\nCOPY packages /image\n${last}`);
+  return context;
+}
+
+describe("the container image", { timeout: 400_000 }, () => {
+  let folder = "";
+  let network: Network;
+  let daemon: Daemon;
+
+  before(async () => {
+    if (missing !== undefined) return;
+    folder = scratchFolder("i");
+    network = new Network(1);
+    const [host] = network.hosts;
+    assert(host !== undefined);
+    daemon = new Daemon({ ...host, name: "h1", folder: join(folder, "h1") });
+    await daemon.start();
+    await daemon.docker("import", baseImageArchive(join(folder, "base")), "node:20-slim");
+    await daemon.docker("build", "-q", "-t", "kvorum:check", contextBelow(folder));
+  });
+  after(async () => {
+    if (missing !== undefined) return;
+    await daemon[Symbol.asyncDispose]();
+    network[Symbol.dispose]();
+    removeFolder(folder);
+  });
+
+  it("does what its users expect", async (t: TestContext) => {
+    if (missing !== undefined) return cannotRun(t, `${missing} (the container image)`);
+    const env = { ...process.env, DOCKER_HOST: daemon.host, PATH: `${dirname(peer("usr/bin/docker") ?? "")}:${process.env["PATH"]}` };
+    const { stdout } = await promisify(execFile)(join(ROOT, "scripts/image-check"), ["-i", "kvorum:check"], { env });
+    assert.match(stdout, /^-- all is well$/m);
+  });
+});

@@ -1,0 +1,221 @@
+import assert from "node:assert/strict";
+import { readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import { after, describe, it } from "node:test";
+import { RealLimitedGroups } from "../../../src/lib/platform/limited-groups.ts";
+import type { ContainerSpec, LogLine, SecretRow, TaskLogOptions, TaskRow, TaskStatus } from "../../../src/model/index.ts";
+import { cannotRun } from "../../support/missing.ts";
+import { isAlive, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { until } from "../../support/until.ts";
+import { TestNode } from "../../unit/agent/tasks/node.ts";
+import { Servers, task } from "../../unit/agent/tasks/servers.ts";
+
+const MS = 1e6;
+
+describe("tasks as plain processes", () => {
+  const folder = scratchFolder("tasks");
+  after(() => removeFolder(folder));
+
+  /** A node that runs processes until the test is over, and then none. */
+  const on = async (run: (servers: Servers, node: TestNode) => Promise<void>): Promise<void> => {
+    const servers = new Servers();
+    await using node = new TestNode(servers, { engine: undefined, folder, processes: true });
+    try {
+      await run(servers, node);
+    } finally {
+      await node.runner.removeAll();
+    }
+  };
+  const script = (line: string, more: ContainerSpec = {}, row: Partial<TaskRow> = {}): TaskRow =>
+    task({ Image: "process", Args: ["sh", "-c", line], ...more }, row);
+  const sizeOf = ({ id }: TaskRow, name: string): number => statSync(join(folder, "processes", id, name)).size;
+  const outputOf = ({ id }: TaskRow): string => readFileSync(join(folder, "processes", id, "output"), "utf8");
+
+  it("go from assigned to running to stopped, and leave nothing", () =>
+    on(async (servers, node) => {
+      const one = script("echo at $PORT $A; sleep 1000 & sleep 1000", { Env: ["A={{.Task.Slot}}"] });
+      servers.assign(one);
+      const { pid, ports } = await servers.reached(one.id, "running");
+      assert(isAlive(pid));
+      assert.equal(node.registered.get(one.id)?.port, ports[0]?.PublishedPort);
+      await until("it has spoken", () => outputOf(one) !== "");
+
+      servers.want(one.id, "shutdown");
+      const { exitCode } = await servers.reached(one.id, "shutdown");
+      assert.equal(exitCode, 143);
+      assert(!isAlive(pid));
+      assert.equal(node.registered.size, 0);
+      assert.equal(outputOf(one), `at ${ports[0]?.PublishedPort} 1\n`);
+    }));
+
+  it("say what is wrong, each for itself", () =>
+    on(async (servers) => {
+      const ends = async (one: TaskRow): Promise<readonly string[]> => {
+        servers.assign(one);
+        const { state, error } = await servers.ended(one.id);
+        return [state, error];
+      };
+      const taken = createServer().listen(0);
+      const address = taken.address();
+      const port = typeof address === "object" && address !== null ? address.port : 0;
+      const published = { ports: [{ Protocol: "tcp", TargetPort: 80, PublishedPort: port, PublishMode: "host" }] } as const;
+      const file = { Name: "key", UID: "0", GID: "0", Mode: 0o400 };
+      const failed = "starting process failed: ";
+      try {
+        const all = await Promise.all([
+          ends(script("exit 3")),
+          ends(script("exit 0")),
+          ends(task({ Image: "process" })),
+          ends(task({ Image: "process", Args: ["no-such-program"] })),
+          ends(task({ Image: "process", Args: ["./no-such-program"] })),
+          ends(script("exit 0", { Dir: "/no/such" })),
+          ends(script("exit 0", { User: "nobody-here" })),
+          ends(script("exit 0", { StopSignal: "SIGNOTHING" })),
+          ends(script("exit 0", {}, published)),
+          ends(script("exit 0", { Secrets: [{ SecretID: "gone", SecretName: "db-key", File: file }] })),
+          ends(task({ Image: "nginx" })),
+        ]);
+        assert.deepEqual(all, [
+          ["failed", "task: non-zero exit (3)"],
+          ["complete", ""],
+          ["rejected", "No command given: what follows the image name `process` is the command"],
+          ["failed", `${failed}exec: "no-such-program": executable file not found in $PATH`],
+          ["failed", `${failed}exec: "./no-such-program": no such file or directory`],
+          ["failed", `${failed}chdir /no/such: no such directory`],
+          ["failed", `${failed}unable to find user nobody-here: no matching entries in passwd file`],
+          ["rejected", "Invalid signal: SIGNOTHING"],
+          ["failed", `${failed}port ${port} is already in use on this node`],
+          ["failed", `${failed}unable to get secret from secret store: secret db-key not found`],
+          ["rejected", "The agent is configured without a container engine; set engine to the address of one"],
+        ]);
+      } finally {
+        taken.close();
+      }
+    }));
+
+  it("get secrets as files of their own, gone when they end", () =>
+    on(async (servers) => {
+      const secret: SecretRow = {
+        ...{ id: "s1", createIndex: 1, modifyIndex: 1, createdAt: 0, updatedAt: 0 },
+        spec: { Name: "key", Labels: {}, Data: Buffer.from("open sesame").toString("base64") },
+      };
+      servers.assigned = { ...servers.assigned, secrets: [secret] };
+      const owner = String(process.getuid?.() ?? 0);
+      const file = { Name: "../db/key", UID: owner, GID: String(process.getgid?.() ?? 0), Mode: 0o400 };
+      const one = script('cat "$SECRETS_DIR/db/key"; echo; echo "$SECRETS_DIR"; stat -c %a "$SECRETS_DIR/db/key"; sleep 1000', {
+        Secrets: [{ SecretID: "s1", SecretName: "key", File: file }],
+      });
+      servers.assign(one);
+      await servers.reached(one.id, "running");
+      const [content, place = "", mode] = await until("it has read it", () => {
+        const lines = outputOf(one).split("\n");
+        return lines.length === 4 && lines;
+      });
+      assert.deepEqual([content, mode], ["open sesame", "400"]);
+      servers.want(one.id, "shutdown");
+      await servers.reached(one.id, "shutdown");
+      assert.throws(() => readFileSync(join(place, "db/key")), { code: "ENOENT" });
+    }));
+
+  it("run when they are well, and end when they are ill", () =>
+    on(async (servers, node) => {
+      const well = join(folder, "well");
+      const check = { Test: ["CMD-SHELL", `cat ${well}`], Interval: 50 * MS, Timeout: 60_000 * MS, Retries: 2, StartPeriod: 600_000 * MS };
+      const one = script("sleep 1000", { Healthcheck: check });
+      servers.assign(one);
+      await servers.reached(one.id, "starting");
+      assert.equal(node.registered.size, 0);
+      writeFileSync(well, "");
+      await servers.reached(one.id, "running");
+      assert.equal(node.registered.size, 1);
+      rmSync(well);
+      const { error } = await servers.ended(one.id);
+      assert.match(error, /^task: non-zero exit \(143\): unhealthy: cat: .*well.*: No such file or directory$/);
+      assert.equal(node.registered.size, 0);
+
+      const never = script("sleep 1000", { Healthcheck: { ...check, Test: ["CMD", "false"], StartPeriod: 0 } });
+      servers.assign(never);
+      assert.match((await servers.ended(never.id)).error, /unhealthy: exit code 1$/);
+      assert.deepEqual(servers.states.get(never.id)?.includes("running"), false);
+    }));
+
+  it("have their output kept, the end of it when it is long", () =>
+    on(async (servers, node) => {
+      const ALL = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
+      const linesOf = async ({ id }: TaskRow, wish: Partial<TaskLogOptions> = {}): Promise<readonly string[]> => {
+        let lines: readonly LogLine[] = [];
+        for (const { lines: some } of node.runner.logs({ taskId: id }, { ...ALL, ...wish }, new AbortController().signal))
+          for await (const part of some) lines = lines.concat(part);
+        return lines.map(({ stream, text }) => `${stream} ${text.toString()}`);
+      };
+      const began = Date.now();
+      const go = join(folder, "go");
+      const talks = script(`echo one; until test -e ${go}; do sleep 0.05; done; echo two >&2; printf three`);
+      servers.assign(talks);
+      await servers.reached(talks.id, "running");
+      const followed = linesOf(talks, { follow: true });
+      await until("its first line is there", async () => (await linesOf(talks)).length === 1);
+      const between = await until("a later moment than that of the first line", () => Date.now() > began + 500 && Date.now());
+      writeFileSync(go, "");
+      await servers.ended(talks.id);
+      const all = ["stdout one", "stderr two", "stdout three"];
+      assert.deepEqual([...(await linesOf(talks))].sort(), [...all].sort());
+      assert.deepEqual([...(await followed)].sort(), [...all].sort());
+      assert.deepEqual(await linesOf(talks, { stderr: false }), ["stdout one", "stdout three"]);
+      assert.deepEqual(await linesOf(talks, { sinceMs: between, stdout: false }), ["stderr two"]);
+      assert.deepEqual(await linesOf(talks, { untilMs: began - 1 }), []);
+      assert.equal((await linesOf(talks, { tail: 1 })).length, 1);
+
+      const long = script("seq 1000000; exec sleep 1000");
+      servers.assign(long);
+      await servers.reached(long.id, "running");
+      await until("its end is there", async () => {
+        assert.deepEqual(await linesOf(long, { tail: 1 }), ["stdout 1000000"]);
+        return true;
+      });
+      const before = await until("it is cut", () => sizeOf(long, "output.1"));
+      assert(before <= 4 * 1024 * 1024, `${before} bytes`);
+      const kept = (await linesOf(long)).map((line) => Number(line.slice("stdout ".length)));
+      assert.deepEqual([kept.length, kept.at(-1)], [1_000_001 - (kept[0] ?? 0), 1_000_000]);
+    }));
+
+  it("run on over a restart of the agent, which takes them over", async () => {
+    const servers = new Servers();
+    const [one, dies] = [script("sleep 1000"), script("sleep 1000")];
+    let running: TaskStatus | undefined;
+    {
+      await using _ = new TestNode(servers, { engine: undefined, folder, processes: true });
+      for (const each of [one, dies]) servers.assign(each);
+      running = await servers.reached(one.id, "running");
+      await servers.reached(dies.id, "running");
+    }
+    assert(isAlive(running.pid));
+    process.kill(servers.tasks.get(dies.id)?.status.pid ?? 0, "SIGKILL");
+    await using node = new TestNode(servers, { engine: undefined, folder, processes: true });
+    assert.equal((await servers.ended(dies.id)).error, "task: non-zero exit (137)");
+    await until("it is registered again", () => node.registered.has(one.id));
+    assert.deepEqual(node.registered.get(one.id)?.port, running.ports[0]?.PublishedPort);
+    assert.equal(servers.states.get(one.id)?.at(-1), "running");
+    servers.forget(one.id);
+    await until("it has ended", () => !isAlive(running.pid));
+    await node.runner.removeAll();
+  });
+
+  it("run as another user, and under limits", async (t) => {
+    if (process.getuid?.() !== 0) {
+      cannotRun(t, "root (processes as other users)");
+      return;
+    }
+    if ((await new RealLimitedGroups().checkLimits()) !== undefined) return cannotRun(t, "cgroups (limits of processes)", { installable: false });
+    await on(async (servers) => {
+      const limits = { Resources: { Limits: { MemoryBytes: 50 * 1024 * 1024, NanoCPUs: 5e8, Pids: 20 } }, ForceUpdate: 0 };
+      const one = script("id -u; id -g; echo $HOME; sleep 1000", { User: "nobody" });
+      const big = task({ Image: "process", Args: [process.execPath, "-e", "Buffer.alloc(2e8, 1)"], User: "65534" });
+      for (const each of [one, big]) servers.assign({ ...each, spec: { ...each.spec, ...limits } });
+      await until("it has told who it is", () => outputOf(one) === "65534\n65534\n/nonexistent\n");
+      const { error } = await servers.ended(big.id);
+      assert.equal(error, "task: non-zero exit (137): out of memory");
+    });
+  });
+});

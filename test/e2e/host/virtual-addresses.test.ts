@@ -1,0 +1,161 @@
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, describe, it, type TestContext } from "node:test";
+import { promisify } from "node:util";
+import { Devices } from "../../../src/agent/network/overlay/devices.ts";
+import type { EngineNetwork } from "../../../src/agent/network/overlay/engine-network.ts";
+import { Kernel } from "../../../src/agent/network/overlay/kernel.ts";
+import { VirtualAddresses } from "../../../src/agent/network/overlay/virtual-addresses.ts";
+import { type Processes, type RealPlatform, realPlatform } from "../../../src/lib/platform/index.ts";
+import { Scope } from "../../../src/lib/util/scope.ts";
+import type { TrafficService } from "../../../src/model/index.ts";
+import { HandClock } from "../../support/hand-clock.ts";
+import { cannotRun } from "../../support/missing.ts";
+import { missingForNetworks } from "../../support/network.ts";
+import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { until } from "../../support/until.ts";
+import { TestLog } from "../../unit/api/consul/scripted-backend.ts";
+
+const missing = missingForNetworks();
+const NETWORK: EngineNetwork = {
+  ...{ id: "net", vxlanId: 7, port: 4789, mtu: 1450, local: "", subnets: ["10.0.0.0/24"], gateways: ["10.0.0.1/24"] },
+  ...{ internal: false, encrypted: false },
+};
+/** Of the service. */
+const ADDRESS = "10.0.0.9";
+
+it("virtual addresses lead nowhere where the kernel refuses, which is tried again until the agent stops", async () => {
+  const clock = new HandClock();
+  let runs = 0;
+  const processes = {
+    run: () => {
+      runs++;
+      return Promise.resolve({ exitCode: 1, output: { kept: Buffer.from("no such module"), totalBytes: 14 }, timedOut: false });
+    },
+  } as unknown as Processes;
+  const kernel = new Kernel(processes);
+  const { logger } = new TestLog();
+  const addresses = new VirtualAddresses({
+    kernel,
+    devices: new Devices({ kernel, clock, processId: 1, findNetwork: () => undefined }),
+    clock,
+    logger,
+    turn: 0,
+    networks: () => [],
+  });
+  await addresses.renew();
+  await addresses.update({ whole: true, services: [], removed: [] }, "here");
+  assert.deepEqual([addresses.path, addresses.work, runs], ["none", false, 2]);
+  clock.turn(10_000);
+  await until("it is tried again", () => clock.timers === 2);
+  assert.equal(runs, 3);
+  await addresses[Symbol.asyncDispose]();
+  clock.turn(60_000);
+  assert.equal(runs, 3);
+});
+
+/** Containers stand for a network namespace each, on a host that is one itself. */
+describe("virtual addresses in the kernel", { timeout: 60_000 }, () => {
+  const folder = scratchFolder("v");
+  const scope = new Scope();
+  let host: RunningProgram | undefined;
+  let platform: RealPlatform | undefined;
+  const containers: string[] = [];
+
+  const onHost = (...command: readonly string[]): readonly string[] => ["nsenter", "--target", String(host?.pid), "--net", "--mount", "--", ...command];
+  const run = async (...command: readonly string[]): Promise<string> => {
+    const [program = "", ...args] = onHost(...command);
+    return (await promisify(execFile)(program, args)).stdout;
+  };
+  const inside = (container: string, ...command: readonly string[]): Promise<string> => run("ip", "netns", "exec", container, "busybox", ...command);
+
+  before(async () => {
+    if (missing !== undefined) return;
+    const prepare = "mount --make-rprivate / && mount -t tmpfs tmpfs /run && ip link set lo up && touch /run/ready && exec sleep 1000";
+    host = new RunningProgram({ command: "unshare", args: ["--net", "--mount", "sh", "-c", prepare], logFile: join(folder, "host.log") });
+    await until("the host is there", () =>
+      run("cat", "/run/ready").then(
+        () => true,
+        () => false,
+      ),
+    );
+    platform = realPlatform(scope, { log: { level: "error", write: () => undefined } });
+  });
+  after(async () => {
+    await scope[Symbol.asyncDispose]();
+    for (const name of containers) for (const pid of (await run("ip", "netns", "pids", name)).match(/\d+/g) ?? []) process.kill(Number(pid));
+    await host?.kill();
+    removeFolder(folder);
+  });
+
+  /** As an agent begins, beside what an earlier one has left. */
+  async function begin(): Promise<{ readonly devices: Devices; readonly addresses: VirtualAddresses }> {
+    assert(platform !== undefined && host !== undefined);
+    const { processes, clock, log } = platform;
+    const there: Processes = {
+      shell: (line) => processes.shell(line),
+      scriptFile: (script) => processes.scriptFile(script),
+      run: (request) => processes.run({ ...request, command: onHost(...request.command) }),
+    };
+    const kernel = new Kernel(there);
+    const devices = new Devices({ kernel, clock, processId: host.pid, findNetwork: () => NETWORK });
+    const networks = () => (devices.networks.length > 0 ? [{ id: NETWORK.id, vxlanId: NETWORK.vxlanId, gateways: ["10.0.0.1/24"] }] : []);
+    const addresses = scope.use(new VirtualAddresses({ kernel, devices, clock, logger: log.logger, turn: 0, networks }));
+    await devices.reconcile();
+    await addresses.renew();
+    return { devices, addresses };
+  }
+
+  /** A container that says its name on port 80. */
+  async function start(devices: Devices, name: string, address: string): Promise<void> {
+    const device = await devices.attach(NETWORK, name, undefined);
+    await run("ip", "netns", "add", name);
+    containers.push(name);
+    await run("ip", "link", "set", device, "netns", name, "name", "eth0");
+    await run("ip", "-n", name, "addr", "add", `${address}/24`, "dev", "eth0");
+    for (const link of ["lo", "eth0"]) await run("ip", "-n", name, "link", "set", link, "up");
+    mkdirSync(join(folder, name));
+    writeFileSync(join(folder, name, "index.html"), name);
+    await inside(name, "httpd", "-h", join(folder, name));
+  }
+
+  const web = (...tasks: readonly string[]): { readonly whole: boolean; readonly services: readonly TrafficService[]; readonly removed: readonly string[] } => {
+    const virtualIps = [{ networkId: "net", address: `${ADDRESS}/24` }];
+    const rows = tasks.map((address) => ({
+      ...{ id: address, name: "", hostname: "", nodeId: "here", host: "192.0.2.1", ports: [] },
+      networks: [{ networkId: "net", aliases: [], addresses: [`${address}/24`] }],
+    }));
+    return { whole: false, services: [{ id: "s", name: "web", labels: {}, ports: [], virtualIps, tasks: rows }], removed: [] };
+  };
+
+  it("lead to each task in turn, follow changes, and outlive the agent", async (t: TestContext) => {
+    if (missing !== undefined) return cannotRun(t, missing);
+    const first = await begin();
+    assert.equal(first.addresses.path, "kernel");
+    await start(first.devices, "a", "10.0.0.2");
+    await start(first.devices, "b", "10.0.0.3");
+    const said = async (container: string): Promise<string> => {
+      const ask = `printf 'GET / HTTP/1.0\\r\\n\\r\\n' | timeout 2 busybox nc ${ADDRESS} 80 2> /dev/null | tail -n 1 | grep . || printf -`;
+      return (await inside(container, "sh", "-c", `for time in 1 2 3 4; do ${ask}; done`)).replaceAll("\n", "");
+    };
+
+    await first.addresses.update(web("10.0.0.2", "10.0.0.3"), "here");
+    assert.deepEqual([first.addresses.work, await said("a"), await said("b")], [true, "abab", "abab"]);
+    await first.addresses.update(web("10.0.0.3"), "here");
+    assert.deepEqual([await said("a"), await said("b")], ["bbbb", "bbbb"]);
+    assert.match(await run("ip", "netns", "exec", "kvorum", "iptables-save", "-t", "raw"), /-d 10\.0\.0\.9\/32 -p udp -j CT --zone-orig 1/);
+
+    await first.addresses[Symbol.asyncDispose]();
+    const second = await begin();
+    assert.equal(await said("a"), "bbbb", "before the cluster has said anything");
+    const counted = (): Promise<string> => run("ip", "netns", "exec", "kvorum", "iptables", "-t", "nat", "-vnL", `KVORUM-${ADDRESS}`);
+    const before = await counted();
+    await second.addresses.update(web("10.0.0.3"), "here");
+    assert.equal(await counted(), before, "the rule was not written again");
+    await second.addresses.update({ whole: true, services: [], removed: [] }, "here");
+    assert.doesNotMatch(await run("ip", "netns", "exec", "kvorum", "iptables-save"), /10\.0\.0/);
+    assert.doesNotMatch(await run("ip", "-n", "kvorum", "addr"), /10\.0\.0\.9/);
+  });
+});

@@ -1,0 +1,88 @@
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { promisify } from "node:util";
+import { type Agent, startAgent } from "../../../src/index.ts";
+import { ROOT, textOf } from "../../architecture/files.ts";
+import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { until } from "../../support/until.ts";
+
+describe("the examples", () => {
+  let agent: Agent;
+  let folder = "";
+
+  before(async () => {
+    agent = await startAgent();
+    folder = scratchFolder("examples");
+  });
+  after(async () => {
+    await agent[Symbol.asyncDispose]();
+    removeFolder(folder);
+  });
+
+  function start(example: string, ...args: readonly string[]): RunningProgram {
+    return new RunningProgram({
+      command: process.execPath,
+      args: ["--import", "tsx", join(ROOT, "examples", example), ...args],
+      logFile: join(folder, [example, ...args].join("-").replaceAll("/", "-")),
+      env: { KVORUM_HTTP_ADDR: agent.httpAddress },
+    });
+  }
+  const says = (program: RunningProgram, text: string): Promise<true> =>
+    until(`an example says "${text}"`, () => {
+      if (program.log().includes(text)) return true;
+      if (program.running) return false;
+      throw new Error(`it ended: ${program.log()}`);
+    });
+  async function interrupt(program: RunningProgram): Promise<void> {
+    program.signal("SIGINT");
+    assert.deepEqual(await program.exited, { code: 0, signal: null }, program.log());
+  }
+
+  it("are all told of in their README", () => {
+    const listed = [...textOf("examples/README.md").matchAll(/\]\(([^)]+)\)/g)].map(([, name]) => name);
+    assert.deepEqual(
+      listed.sort(),
+      readdirSync(join(ROOT, "examples"))
+        .filter((name) => name.endsWith(".ts"))
+        .sort(),
+    );
+  });
+
+  it("follow a key", async () => {
+    const program = start("watch-key.ts", "config/limit");
+    await says(program, "config/limit is not there");
+    await agent.client().kv.put("config/limit", "10");
+    await says(program, "config/limit = 10");
+    await interrupt(program);
+  });
+
+  it("elect a leader, and another one when it ends", async () => {
+    const programs = ["one", "two"].map((name) => start("leader-election.ts", name));
+    await Promise.all(programs.map((program) => says(program, "waits")));
+    const leader = await until("one leads", () => programs.find((program) => program.log().includes("leads")));
+    const [other] = programs.filter((program) => program !== leader);
+    assert(other !== undefined && !other.log().includes("leads"));
+    await interrupt(leader);
+    await says(other, "leads");
+    await interrupt(other);
+  });
+
+  it("register a service, and take it out again", async () => {
+    const program = start("register-service.ts");
+    await says(program, "1 instances of web");
+    await interrupt(program);
+    assert.deepEqual(await agent.client().json("GET", "/v1/catalog/service/web"), []);
+  });
+
+  it("test with an agent of their own", async () => {
+    const { NODE_TEST_CONTEXT: _, ...env } = process.env; // the example is a test run of its own
+    const { stdout } = await promisify(execFile)(process.execPath, ["--import", "tsx", "--test", "--test-reporter=tap", "examples/agent-in-a-test.test.ts"], {
+      cwd: ROOT,
+      env,
+    });
+    assert.match(stdout, /^# pass 1$/m);
+  });
+});

@@ -1,0 +1,61 @@
+import { execFileSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { ROOT, textOf } from "../../architecture/files.ts";
+
+interface Locked {
+  /** Relative to the checkout. A package with several versions has one directory for each. */
+  readonly path: string;
+  readonly version: string;
+  readonly os?: readonly string[];
+  readonly cpu?: readonly string[];
+}
+
+/**
+ * A package registry of the packages that this checkout has installed, so that npm can install what depends on them without a network. Packages for other
+ * systems are listed, so that npm passes them over by itself.
+ */
+export class LocalRegistry implements AsyncDisposable {
+  readonly #server = createServer((request, response) => {
+    const [, name = "", version] = /^\/(.+?)(?:\/-\/(.+)\.tgz)?$/.exec(decodeURIComponent(request.url ?? "")) ?? [];
+    const matches = this.#packages.filter((locked) => locked.path.split("node_modules/").at(-1) === name && (version ?? locked.version) === locked.version);
+    const [first] = matches;
+    if (first === undefined) {
+      response.writeHead(404).end();
+    } else if (version === undefined) {
+      const versions = Object.fromEntries(matches.map((locked) => [locked.version, this.#describe(name, locked)]));
+      response.setHeader("content-type", "application/json").end(JSON.stringify({ name, "dist-tags": { latest: first.version }, versions }));
+    } else {
+      response.end(execFileSync("tar", ["-C", join(ROOT, first.path), "--exclude=./node_modules", "-czf", "-", "."], { maxBuffer: 1 << 28 }));
+    }
+  });
+  readonly #packages: readonly Locked[];
+
+  private constructor() {
+    const { packages } = JSON.parse(textOf("package-lock.json")) as { readonly packages: Readonly<Record<string, Locked>> };
+    this.#packages = Object.entries(packages).map(([path, locked]) => ({ ...locked, path }));
+  }
+
+  static async start(): Promise<LocalRegistry> {
+    const registry = new LocalRegistry();
+    await new Promise<void>((resolve) => registry.#server.listen(0, "127.0.0.1", resolve));
+    return registry;
+  }
+
+  get url(): string {
+    return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
+  }
+
+  #describe(name: string, { path: directory, version, os, cpu }: Locked): unknown {
+    const path = join(directory, "package.json");
+    const manifest = existsSync(join(ROOT, path)) ? JSON.parse(textOf(path)) : { name, version, os, cpu };
+    return { ...manifest, dist: { tarball: `${this.url}/${name}/-/${version}.tgz` } };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#server.closeAllConnections();
+    await new Promise((resolve) => this.#server.close(resolve));
+  }
+}

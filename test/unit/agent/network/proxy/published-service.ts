@@ -1,0 +1,145 @@
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
+import { Traffic } from "../../../../../src/agent/network/proxy/index.ts";
+import { type MetricsView, realPlatform } from "../../../../../src/lib/platform/index.ts";
+import { KvorumError } from "../../../../../src/lib/util/errors.ts";
+import { Scope } from "../../../../../src/lib/util/scope.ts";
+import type { PortConfig, TrafficChanges, TrafficService, TrafficTask } from "../../../../../src/model/index.ts";
+import { freeLoopback } from "../../../../support/addresses.ts";
+import { until } from "../../../../support/until.ts";
+
+const WEB: PortConfig = { PublishedPort: 8080, TargetPort: 80, Protocol: "tcp" };
+
+export interface PublishedServiceOptions {
+  readonly published?: PortConfig;
+  /** What the node knows is kept there. */
+  readonly file?: string;
+  readonly away?: boolean;
+}
+
+/** A published port of a node, and the tasks behind it: real sockets, with a leader that the test plays. */
+export class PublishedService implements AsyncDisposable {
+  readonly scope = new Scope();
+  readonly log: string[] = [];
+  readonly traffic: Traffic;
+  readonly host: string;
+  readonly #metrics: MetricsView;
+  /** What the node said in its last question. */
+  asked: { readonly seen: string; readonly busy: readonly string[] } = { seen: "", busy: [] };
+  /** No server can be asked. */
+  away: boolean;
+  #version = 0;
+  #service: TrafficService;
+  #told: () => void = () => undefined;
+
+  private constructor(host: string, { published = WEB, file = "", away = false }: PublishedServiceOptions) {
+    this.host = host;
+    this.away = away;
+    this.#service = { id: "s1", name: "web", labels: {}, ports: [published], virtualIps: [], tasks: [] };
+    const platform = realPlatform(this.scope, { log: { level: "debug", write: (line) => this.log.push(line) } });
+    this.#metrics = platform.metricsView;
+    this.traffic = this.scope.use(new Traffic({ ...platform, logger: platform.log.logger, file, hosts: [host], firewall: undefined }));
+    this.scope.use(this.traffic.follow({ nodeId: "n1", changes: (request) => this.#changes(request) }));
+  }
+
+  static async begin({ host, ...options }: PublishedServiceOptions & { readonly host?: string } = {}): Promise<PublishedService> {
+    return new PublishedService(host ?? `${await freeLoopback()}.1`, options);
+  }
+
+  /** Makes these the healthy tasks of the service. */
+  tell(tasks: readonly Task[], change: Partial<TrafficService> = {}): void {
+    this.#version += 1;
+    this.#service = { ...this.#service, ...change, tasks: tasks.map((task) => task.shown) };
+    this.#told();
+  }
+
+  /** The same, and waits until the node knows. */
+  async told(tasks: readonly Task[]): Promise<void> {
+    this.tell(tasks);
+    await until("the node knows", () => this.asked.seen === String(this.#version));
+  }
+
+  /** What is counted of the service, such as `connections`. */
+  async counted(metric: string): Promise<number> {
+    const { text } = await this.#metrics.prometheus();
+    return Number(new RegExp(`^consul_traffic_${metric}\\{service="web"\\} (\\d+)$`, "m").exec(text)?.[1]);
+  }
+
+  /** The published port, once it is open. */
+  async open(): Promise<number> {
+    const [{ PublishedPort: port = 0 } = {}] = this.#service.ports;
+    await until("the port is open", () => this.log.some((line) => line.includes(`Opened a published port: port=${port}/`)));
+    return port;
+  }
+
+  /** Starts a task that serves every connection so. */
+  async task(id: string, serve: (socket: Socket) => void): Promise<Task> {
+    const task = await Task.start(id, this.host, serve);
+    this.scope.use(task);
+    return task;
+  }
+
+  /** Sends something and gives all that comes back until the other side ends. */
+  async ask(text: string, port = 8080): Promise<string> {
+    const socket = connect({ host: this.host, port });
+    socket.end(text);
+    let answer = "";
+    socket.on("data", (bytes: Buffer) => {
+      answer += bytes.toString();
+    });
+    await once(socket, "close");
+    return answer;
+  }
+
+  async #changes(request: { readonly seen: string; readonly busy: readonly string[]; readonly waitMs: number }): Promise<TrafficChanges> {
+    this.asked = request;
+    if (this.away) throw new KvorumError("no-leader", "No server answers");
+    if (request.seen === String(this.#version)) {
+      await new Promise<void>((resolve) => {
+        this.#told = resolve;
+        setTimeout(resolve, request.waitMs).unref();
+      });
+    }
+    const isNew = this.#version > 0 && request.seen !== String(this.#version);
+    return { seen: String(this.#version), whole: request.seen === "", services: isNew ? [this.#service] : [], removed: [] };
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.scope[Symbol.asyncDispose]();
+  }
+}
+
+/** A task: a server in this process. */
+export class Task implements AsyncDisposable {
+  readonly id: string;
+  readonly sockets = new Set<Socket>();
+  /** As the leader tells of it. */
+  shown: TrafficTask;
+  readonly #server: Server;
+
+  private constructor(id: string, host: string, serve: (socket: Socket) => void) {
+    this.id = id;
+    this.shown = { id, name: `web.1.${id}`, hostname: "", nodeId: "n1", host, networks: [], ports: [] };
+    this.#server = createServer({ allowHalfOpen: true }, (socket) => {
+      this.sockets.add(socket);
+      socket.on("error", () => undefined);
+      socket.once("close", () => this.sockets.delete(socket));
+      serve(socket);
+    });
+  }
+
+  static async start(id: string, host: string, serve: (socket: Socket) => void): Promise<Task> {
+    const task = new Task(id, host, serve);
+    task.#server.listen({ host, port: 0 });
+    await once(task.#server, "listening");
+    const { port } = task.#server.address() as AddressInfo;
+    task.shown = { ...task.shown, ports: [{ PublishedPort: port, TargetPort: 80, Protocol: "tcp" }] };
+    return task;
+  }
+
+  /** Ends at once, as a killed process does. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const socket of this.sockets) socket.resetAndDestroy();
+    await new Promise((resolve) => this.#server.close(resolve));
+  }
+}

@@ -1,0 +1,154 @@
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { join } from "node:path";
+import { isJsonObject, type JsonObject } from "../../../../src/lib/util/json.ts";
+import { parseJson } from "../../../../src/lib/util/json-parse.ts";
+
+interface Container {
+  readonly labels: JsonObject;
+  /** The labels come from its image, as after `docker commit`. */
+  readonly inheritsLabels?: boolean;
+  state: "created" | "running" | "exited";
+  exitCode: number;
+}
+
+/** A Docker engine that keeps containers in a table. */
+export class MockEngine implements AsyncDisposable {
+  readonly containers = new Map<string, Container>();
+  plugins: readonly JsonObject[] = [];
+  networks: readonly JsonObject[] = [];
+  /** Containers that are no tasks, as the engine tells all of each. */
+  others: readonly JsonObject[] = [];
+  /** Method and path of each request, without version and query; containers are `*`. */
+  readonly calls: string[] = [];
+  /** It makes and starts no container before so many requests of the kind have come. */
+  together = 1;
+  /** While set, it accepts connections but sends no responses or events. */
+  isHung = false;
+  /** While set, it rejects every request except a ping, as an authorization plugin would. */
+  isForbidden = false;
+  /** Whether it has the image that is asked for. */
+  hasImage = true;
+  pulls = 0;
+  onPull: (response: ServerResponse) => void = (response) => {
+    this.hasImage = true;
+    response.end();
+  };
+  readonly url: string;
+  readonly #held = new Map<string, (() => void)[]>();
+  readonly #listeners = new Set<ServerResponse>();
+  readonly #server = createServer((request, response) => void this.#take(request, response));
+
+  private constructor(path: string) {
+    this.url = `unix://${path}`;
+  }
+
+  static async start(folder: string): Promise<MockEngine> {
+    const path = join(folder, "engine.sock");
+    const engine = new MockEngine(path);
+    await engine.listen();
+    return engine;
+  }
+
+  listen(): Promise<void> {
+    return new Promise((resolve) => this.#server.listen(this.url.slice("unix://".length), resolve));
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Stops serving. The containers remain. */
+  async close(): Promise<void> {
+    const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
+    this.#server.closeAllConnections();
+    await closed;
+  }
+
+  /** Ends a container as if its process had. */
+  exit(name: string, exitCode: number): void {
+    const container = this.containers.get(name);
+    if (container?.state !== "running") return;
+    Object.assign(container, { state: "exited", exitCode });
+    const event = {
+      Type: "container",
+      Action: "die",
+      Actor: { ID: name, Attributes: { ...container.labels, exitCode: String(exitCode) } },
+      timeNano: this.calls.length,
+    };
+    this.tell(event);
+  }
+
+  tell(event: JsonObject): void {
+    if (this.isHung) return;
+    for (const listener of this.#listeners) listener.write(`${JSON.stringify(event)}\n`);
+  }
+
+  async #take(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const url = new URL((request.url ?? "").replace(/^\/v[\d.]+/, ""), "http://engine");
+    const chunks: Buffer[] = [];
+    for await (const chunk of request as AsyncIterable<Buffer>) chunks.push(chunk);
+    if (this.isHung) return;
+    if (this.isForbidden && url.pathname !== "/_ping") return void response.writeHead(403).end('{"message":"access denied"}');
+    if (url.pathname === "/images/create") {
+      this.pulls++;
+      return this.onPull(response);
+    }
+    if (url.pathname === "/events") {
+      response.writeHead(200).flushHeaders();
+      this.#listeners.add(response);
+      return;
+    }
+    const [action = ""] = /create$|start$/.exec(url.pathname) ?? [];
+    if (action !== "") await this.#gathered(action);
+    const body = chunks.length === 0 ? {} : parseJson(Buffer.concat(chunks).toString());
+    const [status, answer] = this.#answer(request.method ?? "", url, isJsonObject(body) ? body : {});
+    response.writeHead(status, { "Api-Version": "1.41" }).end(answer === undefined ? undefined : JSON.stringify(answer));
+  }
+
+  #list(filters: string | null): readonly JsonObject[] {
+    const { label = [] } = JSON.parse(filters ?? "{}") as { readonly label?: readonly string[] };
+    const matches = (labels: JsonObject): boolean =>
+      label.map((filter) => filter.split("=")).every(([key = "", value]) => key in labels && (value === undefined || labels[key] === value));
+    const found = [...this.containers].filter(([, { labels }]) => matches(labels));
+    return found.map(([name, { labels, state }]) => ({ Id: name, ImageID: name, Names: [`/${name}`], Labels: labels, State: state }));
+  }
+
+  #gathered(action: string): Promise<void> {
+    const held = this.#held.get(action) ?? [];
+    this.#held.set(action, held);
+    return new Promise((resolve) => {
+      held.push(resolve);
+      if (held.length >= this.together) for (const go of held) go();
+    });
+  }
+
+  #answer(method: string, { pathname, searchParams }: URL, body: JsonObject): readonly [status: number, body?: unknown] {
+    const [, kind, given = "", action = ""] = pathname.split("/");
+    if (kind === "networks") return [200, given === "" ? this.networks : this.networks.find(({ Name }) => Name === given)];
+    if (kind === "plugins") return [200, this.plugins];
+    const committed = kind === "images" ? this.containers.get(given) : undefined;
+    if (committed?.inheritsLabels === true) return [200, { Config: { Labels: committed.labels } }];
+    if (kind === "images") return [this.hasImage ? 200 : 404, {}];
+    if (kind !== "containers") return [200, {}];
+    const name = searchParams.get("name") ?? given;
+    this.calls.push(`${method} ${given === "create" || given === "json" ? given : `* ${action}`.trim()}`);
+    if (given === "json") return [200, [...this.#list(searchParams.get("filters")), ...this.others]];
+    const other = this.others.find(({ Id }) => Id === given);
+    if (other !== undefined) return [200, other];
+    if (given === "create") {
+      if (!this.hasImage) return [404, { message: `No such image: ${String(body["Image"])}` }];
+      if (this.containers.has(name)) return [409, { message: "the name is in use" }];
+      this.containers.set(name, { labels: isJsonObject(body["Labels"]) ? body["Labels"] : {}, state: "created", exitCode: 0 });
+      return [201, { Id: name }];
+    }
+    const container = this.containers.get(name);
+    if (container === undefined) return [404, { message: `No such container: ${name}` }];
+    if (method === "DELETE") this.containers.delete(name);
+    if (action === "start") container.state = "running";
+    if (action === "stop") this.exit(name, 143);
+    if (action !== "json") return [204];
+    const { state, exitCode } = container;
+    const startedAt = state === "created" ? "0001-01-01T00:00:00Z" : "2026-01-01T00:00:00Z";
+    return [200, { Id: name, State: { Running: state === "running", StartedAt: startedAt, Pid: 1, ExitCode: exitCode } }];
+  }
+}

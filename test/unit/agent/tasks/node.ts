@@ -1,0 +1,53 @@
+import { type Runner, type RunnerOptions, startRunner, type TaskInstance } from "../../../../src/agent/tasks/index.ts";
+import { type Clock, realPlatform } from "../../../../src/lib/platform/index.ts";
+import { Scope } from "../../../../src/lib/util/scope.ts";
+import { NODE, type Servers } from "./servers.ts";
+
+/** A runner on this machine, with what it has registered. */
+export class TestNode implements AsyncDisposable {
+  readonly scope = new Scope((name, error) => {
+    this.faults.push(`${name}: ${String(error)}`);
+  });
+  readonly faults: string[] = [];
+  readonly registered = new Map<string, TaskInstance>();
+  /** Tasks that were taken out of the traffic of published ports. */
+  readonly retired: string[] = [];
+  /** What the catalog is doing before it takes a task out. */
+  onDeregister: () => Promise<void> = async () => undefined;
+  readonly log: string[] = [];
+  readonly runner: Runner;
+
+  constructor(
+    port: Servers,
+    options: Pick<RunnerOptions, "engine" | "folder" | "sharedNetworks" | "spareSandboxes"> & {
+      readonly processes?: boolean;
+      readonly clock?: Clock;
+      readonly nodeId?: string;
+    },
+  ) {
+    const platform = realPlatform(this.scope, { log: { level: "debug", write: (line) => this.log.push(line) } });
+    this.runner = startRunner(this.scope, {
+      nodeId: options.nodeId ?? NODE,
+      platform: { ...platform, clock: options.clock ?? platform.clock },
+      logger: platform.log.logger.named("runner"),
+      port,
+      registrations: {
+        register: (instance) => void this.registered.set(instance.id, instance),
+        deregister: async (id) => {
+          await this.onDeregister();
+          this.registered.delete(id);
+        },
+        retire: async ({ id }) => void this.retired.push(id),
+      },
+      engine: options.engine,
+      sharedNetworks: options.sharedNetworks,
+      spareSandboxes: options.spareSandboxes ?? 0,
+      folder: options.folder,
+      processes: options.processes === true ? { workingFolder: "/", env: process.env } : undefined,
+    });
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.scope[Symbol.asyncDispose]();
+  }
+}

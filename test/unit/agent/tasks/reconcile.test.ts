@@ -1,0 +1,95 @@
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { join } from "node:path";
+import { afterEach, beforeEach, describe, it } from "node:test";
+import { RECONCILE_INTERVAL_MS } from "../../../../src/agent/tasks/limits.ts";
+import { taskLabels } from "../../../../src/agent/tasks/names.ts";
+import { type TaskRow, taskName } from "../../../../src/model/index.ts";
+import { removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { SkippingClock } from "../../../support/skipping-clock.ts";
+import { until } from "../../../support/until.ts";
+import { MockEngine } from "./mock-engine.ts";
+import { TestNode } from "./node.ts";
+import { Servers, task } from "./servers.ts";
+
+describe("reconciliation of containers", { timeout: 120_000 }, () => {
+  let folder = "";
+  let servers: Servers;
+  let engine: MockEngine;
+  beforeEach(async () => {
+    folder = scratchFolder("reconcile");
+    servers = new Servers();
+    engine = await MockEngine.start(folder);
+  });
+  afterEach(async () => {
+    await engine[Symbol.asyncDispose]();
+    removeFolder(folder);
+  });
+
+  async function run(on: Servers, more: Partial<TaskRow> = {}): Promise<TaskRow> {
+    const container = task({ Image: "a" }, more);
+    on.assign(container);
+    await on.reached(container.id, "running");
+    return container;
+  }
+
+  it("deregisters a task that ended while the agent was stopped", async () => {
+    const first = new TestNode(servers, { engine: engine.url, folder });
+    const container = await run(servers);
+    await first[Symbol.asyncDispose]();
+    engine.exit(taskName(container), 137);
+    await using node = new TestNode(servers, { engine: engine.url, folder });
+    for (const [id, instance] of first.registered) node.registered.set(id, instance);
+    await servers.reached(container.id, "failed");
+    await until("the task is deregistered", () => node.registered.size === 0);
+  });
+
+  it("notices an exit whose event was lost, and stops the container if it is started again", async () => {
+    const clock = new SkippingClock();
+    await using _node = new TestNode(servers, { engine: engine.url, folder, clock });
+    const container = await run(servers);
+    await clock.skip(1_000);
+    const stored = engine.containers.get(taskName(container)) ?? assert.fail();
+    stored.state = "exited";
+    await clock.skipUntil("the exit is reported", () => servers.tasks.get(container.id)?.status.state === "complete");
+    Object.assign(stored, { state: "running" });
+    await clock.skipUntil("the container is stopped", () => stored.state === "exited");
+  });
+
+  it("removes unassigned containers, but not those that only inherit a task's labels", async () => {
+    const clock = new SkippingClock();
+    await using _node = new TestNode(servers, { engine: engine.url, folder, clock });
+    const assigned = await run(servers);
+    const leftover = task({ Image: "a" });
+    engine.containers.set(taskName(leftover), { labels: taskLabels(leftover), state: "running", exitCode: 0 });
+    engine.containers.set("renamed", { labels: taskLabels(leftover), state: "running", exitCode: 0 });
+    engine.containers.set("from-commit", { labels: taskLabels(leftover), inheritsLabels: true, state: "running", exitCode: 0 });
+    await clock.skipUntil("the leftover is removed", () => !engine.containers.has(taskName(leftover)));
+    await clock.skip(RECONCILE_INTERVAL_MS);
+    assert.deepEqual([...engine.containers.keys()], [taskName(assigned), "from-commit"]);
+  });
+
+  it("removes the containers of the agent's former node, but not those of another agent", async () => {
+    const [formerId = "", otherId = "", newId = ""] = [1, 2, 3].map(() => randomBytes(13).toString("hex").slice(1));
+    const otherServers = new Servers();
+    await using other = new TestNode(otherServers, { engine: engine.url, folder: join(folder, "other"), nodeId: otherId });
+    const foreign = await run(otherServers, { nodeId: otherId });
+    {
+      await using _former = new TestNode(servers, { engine: engine.url, folder: join(folder, "own"), nodeId: formerId });
+      await run(servers, { nodeId: formerId });
+    }
+    const newServers = new Servers();
+    await using node = new TestNode(newServers, { engine: engine.url, folder: join(folder, "own"), nodeId: newId });
+    const current = await run(newServers, { nodeId: newId });
+    assert.deepEqual([...engine.containers.keys()], [taskName(foreign), taskName(current)]);
+    await Promise.all([node.runner.removeAll(), other.runner.removeAll()]);
+  });
+
+  it("reports enabled managed plugins", async () => {
+    const plugin = (Name: string, Enabled: boolean, type: string) => ({ Name, Enabled, Config: { Interface: { Types: [type] } } });
+    engine.plugins = [plugin("sshfs:latest", true, "docker.volumedriver/1.0"), plugin("off:latest", false, "docker.volumedriver/1.0")];
+    await using _node = new TestNode(servers, { engine: engine.url, folder });
+    const description = await until("the engine is described", () => servers.reports.find((one) => one.description?.Engine.Plugins?.length)?.description);
+    assert.deepEqual(description.Engine.Plugins, [{ Type: "Volume", Name: "sshfs:latest" }]);
+  });
+});

@@ -1,0 +1,122 @@
+import type { RunnerPort } from "../../../../src/agent/tasks/index.ts";
+import type { Assignments, NodeReport, Read, TaskRow, TaskState, TaskStatus } from "../../../../src/model/index.ts";
+import { until } from "../../../support/until.ts";
+
+export const NODE = "node00000000000000000test1";
+
+/** Servers that give one node its tasks and remember what it says of them. */
+export class Servers implements RunnerPort {
+  readonly tasks = new Map<string, TaskRow>();
+  readonly reports: NodeReport[] = [];
+  /** Each task's states as they were told. */
+  readonly states = new Map<string, TaskState[]>();
+  assigned: Pick<Assignments, "secrets" | "configs" | "networks"> = { secrets: [], configs: [], networks: [] };
+  away = false;
+  #index = 1;
+  readonly #waiting = new Set<() => void>();
+
+  async assignments(minIndex: number, signal: AbortSignal): Promise<Read<Assignments>> {
+    while (!signal.aborted && (this.#index <= minIndex || this.away)) {
+      await new Promise<void>((resolve) => {
+        this.#waiting.add(resolve);
+        signal.addEventListener("abort", () => resolve(), { once: true });
+      });
+    }
+    const value = {
+      node: { id: NODE, role: "worker", observedRole: "worker", availability: "active" } as const,
+      tasks: [...this.tasks.values()],
+      ...this.assigned,
+    };
+    return { value, meta: { index: this.#index, lastContactMs: 0, knownLeader: true } };
+  }
+
+  async report(report: NodeReport): Promise<{ readonly known: boolean }> {
+    if (this.away) throw new Error("nobody there");
+    this.reports.push(report);
+    for (const { taskId, status } of report.statuses) {
+      const task = this.tasks.get(taskId);
+      if (task !== undefined) this.tasks.set(taskId, { ...task, status });
+      this.states.set(taskId, [...(this.states.get(taskId) ?? []), status.state]);
+    }
+    return { known: true };
+  }
+
+  assign(task: TaskRow): void {
+    this.tasks.set(task.id, task);
+    this.#change();
+  }
+
+  want(id: string, desiredState: TaskState): void {
+    const task = this.tasks.get(id);
+    if (task === undefined) throw new Error(`no task ${id}`);
+    this.assign({ ...task, desiredState });
+  }
+
+  forget(id: string): void {
+    this.tasks.delete(id);
+    this.#change();
+  }
+
+  /** Resolves when the task has been told to be in that state; fails at once when it has ended in another one. */
+  async reached(id: string, state: TaskState): Promise<TaskStatus> {
+    let last: TaskStatus | undefined;
+    const found = await until(
+      `task ${id} is ${state}`,
+      () => {
+        last = this.tasks.get(id)?.status;
+        return last !== undefined && (last.state === state || FINAL.includes(last.state)) ? last : undefined;
+      },
+      undefined,
+      5,
+    );
+    if (found.state !== state) throw new Error(`task ${id} is ${found.state}, not ${state}: ${found.error}`);
+    return found;
+  }
+
+  /** Resolves with the last status of a task that has ended, however it did. */
+  ended(id: string): Promise<TaskStatus> {
+    return until(`task ${id} has ended`, () => {
+      const status = this.tasks.get(id)?.status;
+      return status !== undefined && FINAL.includes(status.state) ? status : undefined;
+    });
+  }
+
+  /** Wakes who waits for news. */
+  #change(): void {
+    this.#index++;
+    for (const wake of this.#waiting) wake();
+    this.#waiting.clear();
+  }
+}
+
+const FINAL: readonly TaskState[] = ["complete", "shutdown", "failed", "rejected"];
+
+let made = 0;
+
+/** A task as the scheduler leaves it. */
+export function task(spec: TaskRow["spec"]["ContainerSpec"], more: Partial<TaskRow> = {}): TaskRow {
+  made++;
+  return {
+    id: `task${String(made).padStart(4, "0")}${process.pid}`.padEnd(25, "0"),
+    createIndex: made,
+    modifyIndex: made,
+    createdAt: 0,
+    updatedAt: 0,
+    serviceId: "service",
+    slot: 1,
+    nodeId: NODE,
+    spec: { ...(spec === undefined ? {} : { ContainerSpec: spec }), ForceUpdate: 0 },
+    serviceName: "web",
+    serviceLabels: {},
+    specIndex: 1,
+    desiredState: "running",
+    status: { state: "assigned", at: 0, message: "", error: "", containerId: "", pid: 0, exitCode: undefined, ports: [] },
+    networks: [],
+    ports: [],
+    genericResources: [],
+    jobIteration: undefined,
+    notBefore: undefined,
+    reason: undefined,
+    ...more,
+  };
+}

@@ -1,0 +1,46 @@
+import assert from "node:assert/strict";
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, describe, it } from "node:test";
+import type { TaskRow } from "../../../../src/model/index.ts";
+import { removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { until } from "../../../support/until.ts";
+import { TestNode } from "./node.ts";
+import { Servers, task } from "./servers.ts";
+
+const SUCCESSIONS: Readonly<Record<string, (servers: Servers, old: TaskRow, next: TaskRow) => void>> = {
+  "a restore has erased": (servers, old, next) => {
+    servers.forget(old.id);
+    servers.assign(next);
+  },
+  "belongs to a removed service of the same name": (servers, old, next) => {
+    servers.want(old.id, "remove");
+    servers.assign({ ...next, serviceId: "recreated" });
+  },
+};
+
+describe("the runner", () => {
+  const directory = scratchFolder("slots");
+  after(() => removeFolder(directory));
+
+  for (const [number, [name, replace]] of Object.entries(SUCCESSIONS).entries()) {
+    it(`waits for the end of a predecessor that ${name}`, async () => {
+      const log = join(directory, `log${number}`);
+      const readLog = (): string[] => (existsSync(log) ? readFileSync(log, "utf8").trim().split("\n") : []);
+      const script = (line: string): TaskRow => task({ Image: "process", Args: ["sh", "-c", line], Env: [`LOG=${log}`] });
+      const servers = new Servers();
+      await using node = new TestNode(servers, { engine: undefined, folder: join(directory, String(number)), processes: true });
+      try {
+        const old = script('trap \'trap "" TERM; sleep 0.5; echo end >>"$LOG"; exit\' TERM; echo old >>"$LOG"; sleep 1000 & wait');
+        servers.assign(old);
+        await servers.reached(old.id, "running");
+        await until("the old task has started", () => readLog().includes("old"));
+        replace(servers, old, script('echo new >>"$LOG"; exec sleep 1000'));
+        await until("both tasks have written", () => readLog().length === 3);
+        assert.deepEqual(readLog(), ["old", "end", "new"]);
+      } finally {
+        await node.runner.removeAll();
+      }
+    });
+  }
+});

@@ -1,0 +1,27 @@
+import assert from "node:assert/strict";
+import { Readable } from "node:stream";
+import { it } from "node:test";
+import { containerLogs } from "../../../../src/agent/tasks/docker/logs.ts";
+import { type Engine, EngineFault } from "../../../../src/lib/docker-client/index.ts";
+import type { LogLine } from "../../../../src/model/index.ts";
+
+const wish = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
+
+it("splits an endless line from a terminal, and keeps its text and timestamp", async () => {
+  const chunk = "a b ".repeat(16_384);
+  const chunks = ["2024-01-01T00:00:00Z ", ...Array.from({ length: 50 }, () => chunk), "\n"].map((text) => Buffer.from(text));
+  const engine = { stream: async () => Readable.from(chunks) } as unknown as Engine;
+  const lines: LogLine[] = [];
+  for await (const batch of containerLogs({ engine, container: "c", hasTerminal: true, wish, signal: new AbortController().signal })) lines.push(...batch);
+  assert.ok(lines.every(({ at, text }) => at === Date.UTC(2024, 0, 1) && text.length < 2 * 1024 * 1024));
+  assert.ok(String(Buffer.concat(lines.map(({ text }) => text))) === chunk.repeat(50));
+});
+
+it("returns no lines for a missing container or a write-only log driver, and reports any other error", async () => {
+  const readFirst = (status: number): Promise<IteratorResult<readonly LogLine[]>> => {
+    const engine = { stream: () => Promise.reject(new EngineFault(status, "the reason")) } as unknown as Engine;
+    return containerLogs({ engine, container: "c", hasTerminal: false, wish, signal: new AbortController().signal }).next();
+  };
+  for (const status of [404, 501]) assert.equal((await readFirst(status)).done, true);
+  await assert.rejects(readFirst(500), /the reason/);
+});

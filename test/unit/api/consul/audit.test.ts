@@ -1,0 +1,31 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { AuditRecord } from "../../../../src/lib/platform/index.ts";
+import { authorizerOf } from "../../../../src/model/acl/index.ts";
+import { until } from "../../../support/until.ts";
+import { ScriptedBackend, TestLog, testOptions } from "./scripted-backend.ts";
+import { get, put, start } from "./started.ts";
+
+describe("the audit log", () => {
+  it("tells who changed what, and whose reading was refused, but no token", async () => {
+    const records: AuditRecord[] = [];
+    const { platform } = testOptions(new ScriptedBackend({}), {}, new TestLog());
+    const access = { authorizer: async () => authorizerOf([], "deny", { accessorId: "7c5a" }), setToken: async () => undefined };
+    const options = { access, platform: { ...platform, audit: (record: AuditRecord) => records.push(record) } };
+    const { port } = await start({ "KV.Apply": () => true }, { accessControl: true }, {}, options);
+
+    await get(port, "/v1/kv/read");
+    await put(port, "/v1/kv/a%20b?token=secret", "x");
+    await get(port, "/v1/agent/self?token=secret");
+    await until("both are written down", () => records.length === 2);
+    assert.deepEqual(
+      records.map(({ method, path, accessorId, status }) => ({ method, path, accessorId, status })),
+      [
+        { method: "PUT", path: "/v1/kv/a b", accessorId: "7c5a", status: 200 },
+        { method: "GET", path: "/v1/agent/self", accessorId: "7c5a", status: 403 },
+      ],
+    );
+    assert.match(records[0]?.from ?? "", /^127\.0\.0\.1:\d+$/);
+    assert.ok(!JSON.stringify(records).includes("secret"));
+  });
+});

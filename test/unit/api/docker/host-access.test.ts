@@ -1,0 +1,90 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { until } from "../../../support/until.ts";
+import { Door } from "./support.ts";
+
+const CREATE = { method: "POST", path: "/v1.41/containers/create" };
+
+/** Who shows no token may do nothing on the host. */
+async function guarded(): Promise<{ readonly door: Door; readonly passed: string[] }> {
+  const passed: string[] = [];
+  const door = await Door.open(
+    (request, response) => {
+      passed.push(`${request.method} ${request.url} ${request.headers["x-consul-token"] ?? ""}`.trim());
+      response.setHeader("Content-Type", "application/json").end(request.url?.endsWith("/networks") === true ? '[{"Name":"bridge"}]' : "[]");
+    },
+    (request, socket) => {
+      passed.push(`${request.method} ${request.url} ${request.headers["x-consul-token"] ?? ""}`.trim());
+      socket.end("HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n");
+    },
+  );
+  door.swarm.tokens = { "": "deny", looks: "read", runs: "write" };
+  return { door, passed };
+}
+
+describe("engine API under access control", () => {
+  it("lets a token look at containers, and another one run them", async () => {
+    const { door, passed } = await guarded();
+    await using _ = door;
+    const status = async (method: string, path: string, token: string): Promise<number> =>
+      (await door.ask(method, path, { headers: token === "" ? {} : { "X-Consul-Token": token } })).status;
+
+    assert.deepEqual(await Promise.all(["", "looks", "runs"].map((token) => status("GET", "/v1.41/containers/json", token))), [403, 200, 200]);
+    assert.deepEqual(await Promise.all(["", "looks", "runs"].map((token) => status("POST", "/v1.41/containers/a/exec", token))), [403, 403, 200]);
+    for (const path of ["/containers/a/archive?path=/etc", "/v1.41/containers/a/%61rchive", "/containers/a/export"])
+      assert.equal(await status("GET", path, "looks"), 403, path);
+    assert.equal(await status("GET", "/_ping", ""), 200);
+    assert.equal(await status("GET", "/containers/json", "nobody's"), 403);
+    assert.ok(passed.length > 0 && passed.every((line) => !/looks|runs/.test(line)), "the engine is shown no token");
+  });
+
+  it("says in Docker's form which permission was missing for which token", async () => {
+    const { door } = await guarded();
+    await using _ = door;
+    const { json } = await door.ask(CREATE.method, CREATE.path, { body: "{}", headers: { "X-Consul-Token": "looks" } });
+    assert.deepEqual(json, { message: "Permission denied (missing host: write, token looks)" });
+    const [record] = await until("it is written down", () => (door.audited.length > 0 ? door.audited : undefined));
+    assert.deepEqual([record?.accessorId, record?.status, record?.path], ["accessor of looks", 403, "/containers/create"]);
+  });
+
+  it("asks the same of requests that take their connection over", async () => {
+    const { door, passed } = await guarded();
+    await using _ = door;
+    const upgrade = async (token: string): Promise<string> => {
+      const socket = door.raw();
+      socket.write(`POST /v1.41/exec/1/start HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: tcp\r\nX-Consul-Token: ${token}\r\n\r\n`);
+      let all = "";
+      for await (const chunk of socket) all += String(chunk);
+      return all;
+    };
+    assert.match(await upgrade("looks"), /^HTTP\/1\.1 403 Forbidden\r\n.*"Permission denied \(missing host: write, token looks\)"/s);
+    assert.match(await upgrade("runs"), /^HTTP\/1\.1 101 /);
+    assert.deepEqual(passed, ["POST /v1.41/exec/1/start"]);
+  });
+
+  it("shows the cluster's networks without those of the engine, and makes none there", async () => {
+    const { door } = await guarded();
+    await using _ = door;
+    door.swarm.answers = () => ({ status: 200, body: [{ Name: "shared", Id: "n1" }] });
+    const names = async (token: string) => {
+      const { json } = await door.ask("GET", "/networks", { headers: { "X-Consul-Token": token } });
+      return (json as { Name: string }[]).map(({ Name }) => Name);
+    };
+    assert.deepEqual([await names("nobody's"), await names("looks")], [["shared"], ["shared", "bridge"]]);
+    const { status } = await door.ask("POST", "/networks/create", { body: '{"Name":"mine","Driver":"bridge"}', headers: { "X-Consul-Token": "looks" } });
+    assert.equal(status, 403);
+  });
+
+  it("asks the cluster with the token of the request", async () => {
+    const { door } = await guarded();
+    await using _ = door;
+    const tokens: string[] = [];
+    door.swarm.answers = function (this: { readonly token: string }) {
+      tokens.push(this.token);
+      return { status: 200, body: [] };
+    };
+    await door.ask("GET", "/services", { headers: { "X-Consul-Token": "runs" } });
+    await door.ask("GET", "/services");
+    assert.deepEqual(tokens, ["runs", ""]);
+  });
+});

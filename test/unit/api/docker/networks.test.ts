@@ -1,0 +1,135 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import type { EngineRequest, EngineResponse } from "../../../../src/model/index.ts";
+import { Door } from "./support.ts";
+
+const OVERLAY = {
+  Name: "app",
+  Id: "app0",
+  Labels: null,
+  Containers: null,
+  Peers: [{ Name: "0123456789ab", IP: "10.0.0.1" }],
+  Services: {
+    web: {
+      VIP: "10.0.1.2",
+      Tasks: [
+        { Name: "web.1.a", EndpointID: "" },
+        { Name: "web.2.b", EndpointID: "" },
+      ],
+    },
+  },
+};
+const BRIDGE = { Name: "bridge", Id: "bridge0", Labels: { "com.docker.swarm.predefined": "true" } };
+const ON_ENGINE: Readonly<Record<string, object>> = {
+  app: { Name: "app", Id: "f00", Labels: { "io.kvorum.network.id": "app0" }, Containers: { c1: { Name: "web.1.a", EndpointID: "e1" } } },
+  bridge: { Name: "bridge", Id: "f01", Labels: {} },
+};
+
+/** A node whose cluster has the networks above, and whose engine those of `local`. */
+async function opened(local: readonly string[]): Promise<Door> {
+  const door = await Door.open((request, response) => {
+    const name = /networks\/([^?]+)/.exec(request.url ?? "")?.[1] ?? "";
+    const found = local.includes(name) ? ON_ENGINE[name] : undefined;
+    response.writeHead(found === undefined ? 404 : 200, { "Content-Type": "application/json" });
+    response.end(JSON.stringify(found ?? { message: `network ${name} not found` }));
+  });
+  door.swarm.answers = ({ path }: EngineRequest): EngineResponse => {
+    const found = [OVERLAY, BRIDGE].find(({ Name, Id }) => [Name, Id].includes(path.slice("/networks/".length)));
+    return found === undefined ? { status: 404, body: { message: "not found" } } : { status: 200, body: found };
+  };
+  return door;
+}
+
+describe("a network of the cluster", () => {
+  it("is shown with who is on it where the node has it too", async () => {
+    await using door = await opened(["app"]);
+    const { Peers, Services } = OVERLAY;
+    const [first, second] = Services.web.Tasks;
+    const here = { ...OVERLAY, Labels: {}, Containers: { c1: { Name: "web.1.a", EndpointID: "e1" } }, Peers };
+    for (const name of ["app", "app0"]) {
+      const { json } = await door.ask("GET", `/v1.41/networks/${name}?verbose=true`);
+      assert.deepEqual(json, { ...here, Services: { web: { ...Services.web, Tasks: [{ ...first, EndpointID: "e1" }, second] } } });
+    }
+  });
+
+  it("knows names also for a container that is made there by hand, unless it was told whom to ask", async () => {
+    const made: unknown[] = [];
+    await using door = await Door.open(async (request, response) => {
+      const chunks: Buffer[] = [];
+      for await (const chunk of request) chunks.push(chunk as Buffer);
+      if (request.method === "POST") made.push(JSON.parse(Buffer.concat(chunks).toString()));
+      response.writeHead(request.method === "POST" ? 201 : 200, { "Content-Type": "application/json" });
+      response.end(JSON.stringify({ Labels: request.url?.endsWith("/app") === true ? { "io.kvorum.network.resolvers": "10.0.1.1 9.9.9.9" } : {} }));
+    });
+    const create = async (HostConfig: object): Promise<unknown> => {
+      const { status } = await door.ask("POST", "/v1.41/containers/create?name=x", { body: JSON.stringify({ Image: "a", HostConfig }) });
+      assert.equal(status, 201);
+      return made.pop();
+    };
+    const host = { NetworkMode: "app", Memory: 1 };
+    assert.deepEqual(await create(host), { Image: "a", HostConfig: { ...host, Dns: ["10.0.1.1", "9.9.9.9"] } });
+    for (const other of [{ ...host, Dns: ["1.1.1.1"] }, { NetworkMode: "mine" }, {}]) assert.deepEqual(await create(other), { Image: "a", HostConfig: other });
+  });
+
+  it("that containers cannot be attached to by hand is named as such", async () => {
+    await using door = await Door.open((request, response) => {
+      const name = (request.url ?? "").split("/")[3];
+      const message = name === "used" ? "remote: network used not manually attachable" : `network ${name} not found`;
+      response.writeHead(name === "good" ? 204 : name === "used" ? 500 : 404, { "Content-Type": "application/json" });
+      response.end(name === "good" ? undefined : JSON.stringify({ message }));
+    });
+    door.swarm.answers = ({ path }) => (path === "/networks/quiet" ? { status: 200, body: { Name: "quiet", Attachable: false } } : { status: 404, body: {} });
+    const start = async (id: string): Promise<unknown> => {
+      const { status, json } = await door.ask("POST", `/v1.41/containers/${id}/start`);
+      return [status, (json as { readonly message?: string } | undefined)?.message];
+    };
+    assert.deepEqual(await start("good"), [204, undefined]);
+    assert.deepEqual(await start("none"), [404, "network none not found"]);
+    for (const name of ["quiet", "used"]) {
+      const why = `rpc error: code = PermissionDenied desc = network ${name} not manually attachable.`;
+      assert.deepEqual(await start(name), [403, `Could not attach to network ${name}: ${why}`]);
+    }
+  });
+
+  it("is listed by a worker that uses it while nobody leads the cluster", async () => {
+    await using door = await Door.open((_request, response) => {
+      response.writeHead(200, { "Content-Type": "application/json" });
+      response.end(JSON.stringify(Object.values(ON_ENGINE)));
+    });
+    door.swarm.answers = () => Promise.reject(new KvorumError("no-leader", "No cluster leader"));
+    assert.equal((await door.ask("GET", "/v1.41/networks")).status, 500);
+    door.swarm.local = { ...door.swarm.local, manager: false };
+    assert.deepEqual((await door.ask("GET", "/v1.41/networks")).json, [
+      { ...ON_ENGINE["app"], Id: "app0", Driver: "overlay", Scope: "swarm" },
+      ON_ENGINE["bridge"],
+    ]);
+  });
+
+  it("is shown as the node has programmed it", async () => {
+    await using door = await opened(["app"]);
+    door.swarm.programmed = async (id) =>
+      id === "app0" ? { addresses: { "10.0.1.4": "10.0.0.9" }, virtualIps: { "10.0.1.2": ["10.0.1.3", "10.0.1.4"] } } : undefined;
+    const { Peers, Addresses, VirtualIPs } = (await door.ask("GET", "/v1.41/networks/app")).json as Readonly<Record<string, unknown>>;
+    assert.deepEqual(Peers, [
+      { Name: "0123456789ab", IP: door.swarm.state().nodeAddress },
+      { Name: "", IP: "10.0.0.9" },
+    ]);
+    assert.deepEqual([Addresses, VirtualIPs], [{ "10.0.1.4": "10.0.0.9" }, { "10.0.1.2": ["10.0.1.3", "10.0.1.4"] }]);
+  });
+
+  it("is shown without them where no container uses it", async () => {
+    await using door = await opened([]);
+    const { Peers: _p, Services: _s, ...plain } = OVERLAY;
+    assert.deepEqual((await door.ask("GET", "/v1.41/networks/app")).json, plain);
+  });
+
+  it("that each engine has for itself is found by its id or in the scope of the swarm; otherwise the engine's is meant", async () => {
+    await using door = await opened(["bridge"]);
+    const idOf = async (path: string): Promise<unknown> => ((await door.ask("GET", path)).json as { readonly Id?: string }).Id;
+    assert.deepEqual(
+      [await idOf("/v1.41/networks/bridge?scope=swarm"), await idOf("/v1.41/networks/bridge0"), await idOf("/v1.41/networks/bridge")],
+      ["bridge0", "bridge0", "f01"],
+    );
+  });
+});

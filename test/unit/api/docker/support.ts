@@ -1,0 +1,149 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { createServer, type IncomingMessage, type RequestListener, request } from "node:http";
+import { type AddressInfo, connect, type Socket } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type LocalSwarm, openEngineApi, type SwarmPort } from "../../../../src/api/docker/index.ts";
+import { type AuditRecord, realPlatform } from "../../../../src/lib/platform/index.ts";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import { Scope } from "../../../../src/lib/util/scope.ts";
+import type { ClusterEvent, EngineRequest, EngineResponse, TaskLogs } from "../../../../src/model/index.ts";
+
+export interface Answered {
+  readonly status: number;
+  readonly headers: IncomingMessage["headers"];
+  readonly text: string;
+  /** `undefined`: the body is no JSON. */
+  readonly json: unknown;
+}
+
+/** A swarm that answers every request with what it was asked. */
+export class FakeSwarm implements SwarmPort {
+  local: LocalSwarm = { state: "active", nodeId: "node1", nodeAddress: "10.0.0.1", manager: true, error: "", managers: [] };
+  readonly asked: EngineRequest[] = [];
+  /** What each token may do on the host; missing: there is no access control. The agent's own is the empty one. */
+  tokens?: Readonly<Record<string, "deny" | "read" | "write">>;
+  /** With which the last request was asked. */
+  token = "";
+  programmed?: NonNullable<SwarmPort["programmed"]>;
+  answers: (request: EngineRequest) => EngineResponse | Promise<EngineResponse> = ({ path }) => ({ status: 200, body: { path } });
+
+  withToken(token: string): SwarmPort {
+    return Object.assign(Object.create(this) as FakeSwarm, { token });
+  }
+  async accessorId(): Promise<string> {
+    return `accessor of ${this.token}`;
+  }
+  async checkHost(access: "read" | "write"): Promise<void> {
+    const granted = this.tokens?.[this.token] ?? (this.tokens === undefined ? "write" : "deny");
+    if (granted !== "write" && granted !== access)
+      throw new KvorumError("permission-denied", "Permission denied", { detail: `host: ${access}, token ${this.token}` });
+  }
+  state(): LocalSwarm {
+    return this.local;
+  }
+  async request(request: EngineRequest): Promise<EngineResponse> {
+    this.asked.push(request);
+    return this.answers(request);
+  }
+  readonly init = (request: EngineRequest): Promise<EngineResponse> => this.request(request);
+  readonly join = this.init;
+  readonly unlock = this.init;
+  /** What tasks have written. */
+  written: readonly TaskLogs[] = [];
+  async *logs(): AsyncIterable<TaskLogs> {
+    yield* this.written;
+  }
+  async index(_table: string, { minIndex }: { readonly minIndex: number }): Promise<number> {
+    return minIndex + 1;
+  }
+  readonly #listeners = new Set<(event: ClusterEvent) => void>();
+  tell(event: ClusterEvent): void {
+    for (const listener of this.#listeners) listener(event);
+  }
+  onEvent(listener: (event: ClusterEvent) => void): void {
+    this.#listeners.add(listener);
+  }
+  readonly leave = async ({ force }: { readonly force: boolean }): Promise<EngineResponse> => ({ status: force ? 200 : 503, body: undefined });
+}
+
+/** The door with a swarm that is not real, in a folder of its own. */
+export class Door implements AsyncDisposable {
+  readonly swarm = new FakeSwarm();
+  /** What the audit log was told. */
+  readonly audited: AuditRecord[] = [];
+  readonly #scope = new Scope();
+  readonly #folder: string;
+
+  private constructor(folder: string) {
+    this.#folder = folder;
+    this.#scope.defer(() => rm(folder, { recursive: true, force: true }));
+  }
+
+  get socketPath(): string {
+    return join(this.#folder, "api.sock");
+  }
+
+  /** `engine`: what answers in the engine's place; `undefined`: this node has none. */
+  static async open(engine?: RequestListener, onUpgrade?: (request: IncomingMessage, socket: Socket, first: Buffer) => void): Promise<Door> {
+    const door = new Door(await mkdtemp(join(tmpdir(), "kvorum-engine-")));
+    const host = engine === undefined ? "" : await door.#engine(engine, onUpgrade);
+    const platform = {
+      ...realPlatform(door.#scope, { log: { level: "error", write: () => undefined } }),
+      audit: (record: AuditRecord): void => void door.audited.push(record),
+    };
+    door.#scope.use(await openEngineApi({ api: `unix://${door.socketPath}`, engine: host, port: door.swarm, platform }));
+    return door;
+  }
+
+  async #engine(answer: RequestListener, onUpgrade?: (request: IncomingMessage, socket: Socket, first: Buffer) => void): Promise<string> {
+    const server = createServer((asked, response) => {
+      if (asked.url?.endsWith("/_ping") === true || asked.url?.endsWith("/version") === true)
+        response
+          .setHeader("Api-Version", "1.41")
+          .setHeader("Content-Type", "application/json")
+          .end('{"ApiVersion":"1.41","MinAPIVersion":"1.12","Version":"20.10.5"}');
+      else answer(asked, response);
+    });
+    if (onUpgrade !== undefined) server.on("upgrade", (asked, socket, first) => onUpgrade(asked, socket as Socket, first));
+    await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
+    this.#scope.defer(() => {
+      server.closeAllConnections();
+      server.close();
+    });
+    return `tcp://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  }
+
+  async ask(
+    method: string,
+    path: string,
+    { body, headers = {} }: { readonly body?: string; readonly headers?: Record<string, string> } = {},
+  ): Promise<Answered> {
+    const message = await new Promise<IncomingMessage>((resolve, reject) => {
+      request({ socketPath: this.socketPath, method, path, headers, agent: false }, resolve).on("error", reject).end(body);
+    });
+    const chunks: Buffer[] = [];
+    for await (const chunk of message) chunks.push(chunk as Buffer);
+    const text = Buffer.concat(chunks).toString("utf8");
+    return { status: message.statusCode ?? 0, headers: message.headers, text, json: jsonIn(text) };
+  }
+
+  /** A connection on which the test speaks for itself. */
+  raw(): Socket {
+    const socket = connect({ path: this.socketPath, allowHalfOpen: true });
+    this.#scope.defer(() => void socket.destroy());
+    return socket;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#scope[Symbol.asyncDispose]();
+  }
+}
+
+function jsonIn(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,24 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { SortedMembers } from "../../../../src/cluster/gossip/sorted-members.ts";
+import { numbers } from "../../../support/numbers.ts";
+
+describe("SortedMembers", () => {
+  it("follows members that come, change and go, and gives the same list while none does", () => {
+    const next = numbers(3);
+    const members = new Map<string, { readonly name: string; readonly step: number }>();
+    const sorted = new SortedMembers((member: { readonly name: string }) => ({ ...member }));
+    for (let step = 0; step < 3_000; step++) {
+      const name = `n${next(30)}`;
+      if (next(4) === 0) members.delete(name);
+      else members.set(name, { name, step });
+      if (next(2) === 0) continue;
+      const list = sorted.of([...members.values()]);
+      assert.deepEqual(
+        list,
+        [...members.keys()].sort().map((key) => members.get(key)),
+      );
+      assert.equal(sorted.of([...members.values()]), list);
+    }
+  });
+});

@@ -1,0 +1,62 @@
+import assert from "node:assert/strict";
+import { randomBytes, randomUUID } from "node:crypto";
+import { describe, it } from "node:test";
+import { CLUSTER_TAG, clientTags, type Gossip, lanGuard, lanServerTags } from "../../../../src/cluster/gossip/index.ts";
+import { freeLoopback } from "../../../support/addresses.ts";
+import { type OwnMember, startOwn } from "./support/pools.ts";
+
+const KEY = randomBytes(32);
+
+/** An agent as far as gossip goes; with a `cluster`, a server that has one. */
+async function agent(name: string, bind: string, { cluster, key }: { readonly cluster?: string; readonly key?: Uint8Array } = {}): Promise<OwnMember> {
+  const about = { datacenter: "dc1", id: randomUUID() };
+  let pool: Gossip | undefined;
+  const tags = cluster === undefined ? clientTags(about) : new Map([...lanServerTags({ ...about, port: 8300 }), [CLUSTER_TAG, cluster]]);
+  const encryption = key === undefined ? undefined : { keys: [key] };
+  const own = await startOwn({ name, bind: `${bind}:8301`, tags, guard: lanGuard({ ...about, name, pool: () => pool }), encryption });
+  pool = own.gossip;
+  return own;
+}
+
+describe("two clusters of one datacenter", () => {
+  for (const [keys, first, second] of [
+    ["no keys", undefined, undefined],
+    ["equal keys", KEY, KEY],
+    ["different keys", KEY, randomBytes(32)],
+  ] as const)
+    it(`stay apart with ${keys}, whoever joins whom`, async () => {
+      const net = await freeLoopback();
+      await using a = await agent("server-a", `${net}.1`, { cluster: "a", ...(first && { key: first }) });
+      await using b = await agent("server-b", `${net}.2`, { cluster: "b", ...(second && { key: second }) });
+      await using client = await agent("client-b", `${net}.3`, { ...(second && { key: second }) });
+      assert.equal((await client.gossip.join([`${net}.2`])).joined, 1);
+
+      for (const [from, to] of [
+        [a, `${net}.2`],
+        [a, `${net}.3`],
+        [b, `${net}.1`],
+        [client, `${net}.1`],
+      ] as const)
+        assert.equal((await from.gossip.join([to])).joined, 0);
+
+      assert.deepEqual(
+        a.gossip.members().map(({ name }) => name),
+        ["server-a"],
+      );
+      assert.deepEqual(
+        b.gossip.members().map(({ name }) => name),
+        ["client-b", "server-b"],
+      );
+    });
+
+  it("take in a server that has none yet, and follow one that restored another's snapshot", async () => {
+    const net = await freeLoopback();
+    await using a = await agent("server-a", `${net}.1`, { cluster: "a" });
+    await using fresh = await agent("fresh", `${net}.2`);
+    assert.equal((await fresh.gossip.join([`${net}.1`])).joined, 1);
+    a.gossip.setTags(new Map([...a.gossip.localMember().tags, [CLUSTER_TAG, "restored"]]));
+    const seen = (): string | undefined => fresh.gossip.member("server-a")?.tags.get(CLUSTER_TAG);
+    while (seen() !== "restored") await new Promise((resolve) => setTimeout(resolve, 20));
+    assert.equal(seen(), "restored");
+  });
+});

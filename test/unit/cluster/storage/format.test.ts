@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { describe, it } from "node:test";
+import type { LogWrite, SnapshotStore } from "../../../../src/cluster/raft/index.ts";
+import { FormatFile } from "../../../../src/cluster/storage/format.ts";
+import { FormatGuard } from "../../../../src/cluster/storage/format-guard.ts";
+import { encodeCommand, entryVersion, snapshotVersion } from "../../../../src/server/state/index.ts";
+import { done, Bench as StateBench } from "../../server/state/harness.ts";
+import { Bench } from "./fixture.ts";
+
+const readFormat = async (bench: Bench): Promise<unknown> => JSON.parse(await readFile(join(bench.folder, "format.json"), "utf8"));
+
+async function createFile(bench: Bench): Promise<FormatFile> {
+  const file = new FormatFile(bench.platform.files, bench.folder);
+  await file.update();
+  return file;
+}
+
+describe("the data format number", () => {
+  it("keeps the numbers of earlier releases until the log version rises, and never falls", async () => {
+    await using bench = await Bench.create();
+    const file = await createFile(bench);
+    await file.update({ encrypted: true });
+    assert.deepEqual(await readFormat(bench), { version: 2 });
+    await Promise.all([file.update({ logVersion: 2 }), file.update({ encrypted: false }), file.update({ logVersion: 1 })]);
+    assert.deepEqual(await readFormat(bench), { version: 3, encrypted: false });
+    await file.update({ encrypted: true });
+    assert.deepEqual(await file.read(), { logVersion: 2, encrypted: true });
+  });
+
+  it("rises before a newer log entry is written", async () => {
+    await using bench = await Bench.create();
+    const atWrite: unknown[] = [];
+    const write = new FormatGuard(await createFile(bench), { entryVersion, snapshotVersion }).wrapWrite(async () => void atWrite.push(await readFormat(bench)));
+    for (const data of [encodeCommand({ type: "kv.reap", body: { upTo: 1 } }), encodeCommand({ type: "version.raise", body: { version: 2 } })]) {
+      await write({ entries: [{ kind: "command", data }] } as unknown as LogWrite);
+    }
+    assert.deepEqual(atWrite, [{ version: 1 }, { version: 3, encrypted: false }]);
+  });
+
+  it("rises before a newer snapshot is written", async () => {
+    await using bench = await Bench.create();
+    const atWrite: unknown[] = [];
+    const sink = { write: async () => void atWrite.push(await readFormat(bench)) };
+    const snapshots = new FormatGuard(await createFile(bench), { entryVersion, snapshotVersion }).wrapSnapshots({
+      create: async () => sink,
+    } as unknown as SnapshotStore);
+    const state = new StateBench();
+    const save = async (): Promise<void> => {
+      const guarded = await snapshots.create(undefined as never);
+      for (const chunk of state.store.snapshot().chunks()) await guarded.write(chunk);
+    };
+    await save();
+    done(state.run("version.raise", { version: 2 }));
+    await save();
+    assert.deepEqual(atWrite, [{ version: 1 }, { version: 3, encrypted: false }]);
+  });
+});

@@ -1,0 +1,111 @@
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { describe, it } from "node:test";
+import { DataEncryption, openDataFolder, openLevel } from "../../../../src/cluster/storage/index.ts";
+import { until } from "../../../support/until.ts";
+import { assertEntries, Bench, chanceOf, commands } from "./fixture.ts";
+
+const ROUNDS = 4;
+
+describe("storage of a process that is killed (kill -9)", () => {
+  it(`holds every acknowledged entry, ${ROUNDS} times in a row`, async () => {
+    await using bench = await Bench.create();
+    const chance = chanceOf(7);
+    let least = 0;
+    for (let term = 1; term <= ROUNDS; term++) {
+      least = await appendUntilKilled(bench.folder, { term, afterAcks: 20 + chance(400) });
+
+      const { entries, hardState } = await bench.found();
+      const last = entries.at(-1)?.index ?? 0;
+      assert.ok(last >= least, `acknowledged up to ${least}, found up to ${last}`);
+      assert.equal(hardState.term, term);
+      assert.ok(entries.every((entry, at) => entry.index === at + 1));
+      const newest = entries.at(-1);
+      const sample = entries.filter(({ term: at }) => at === term).slice(0, 1);
+      assertEntries(sample, commands(sample[0]?.index ?? 0, sample[0]?.index ?? 0, term, sizeOf(sample[0])));
+      assert.ok(newest !== undefined);
+    }
+  });
+
+  it(`and while its folder is encrypted, given other keys and made plain text again`, async () => {
+    await using bench = await Bench.create();
+    const keys = [randomBytes(32).toString("base64"), randomBytes(32).toString("base64")];
+    const keyFiles = [join(bench.folder, "a"), join(bench.folder, "b")];
+    await writeFile(keyFiles[0] ?? "", keys.join("\n"));
+    await writeFile(keyFiles[1] ?? "", keys.reverse().join("\n"));
+    const folder = join(bench.folder, "data");
+    const chance = chanceOf(11);
+    for (let term = 1; term <= ROUNDS; term++) {
+      const least = await appendUntilKilled(folder, { term, afterAcks: 20 + chance(300), keyFiles });
+      const encryption = await DataEncryption.open({ platform: bench.platform, folder, keyFile: keyFiles[0] ?? "" });
+      const platform = { ...bench.platform, files: encryption.files };
+      await using _data = await openDataFolder({ platform, folder, encryption });
+      await using storage = await openLevel({ platform, folder, encryption });
+      const { entries } = await storage.log.load();
+      assert.ok((entries.at(-1)?.index ?? 0) >= least, `acknowledged up to ${least}, found up to ${entries.at(-1)?.index}`);
+      assert.ok(entries.every((entry, at) => entry.index === at + 1));
+    }
+  });
+});
+
+describe("encryption that is turned off, on and off again while the log is written anew", () => {
+  it("keeps the key in between until the log has been written once more", async () => {
+    await using bench = await Bench.create();
+    const { platform, folder } = bench;
+    const keyFile = join(folder, "key");
+    await writeFile(keyFile, randomBytes(32).toString("base64"));
+    const encryption = await DataEncryption.open({ platform, folder, keyFile });
+    const use = async (file: string): Promise<void> => (await encryption.prepare(file))();
+    let record = encryption.keys.seal("log", Buffer.from("entry"));
+    const writeAnew = (): void => {
+      record = encryption.keys.seal("log", encryption.keys.open("log", record) ?? Buffer.from("lost"));
+    };
+    let isInterrupted = false;
+    using _log = encryption.attach({
+      async encryptAnew() {
+        if (encryption.keys.current !== 0 || isInterrupted) return writeAnew();
+        isInterrupted = true;
+        await use(keyFile);
+        writeAnew();
+        await use("");
+      },
+    });
+    await using _owned = await encryption.own();
+
+    await use("");
+    await until("the keys are forgotten", () => encryption.keys.isEmpty);
+    assert.deepEqual([isInterrupted, record.toString()], [true, "entry"]);
+  });
+});
+
+/** The last index that the process said it had on disk. */
+async function appendUntilKilled(
+  folder: string,
+  plan: { readonly term: number; readonly afterAcks: number; readonly keyFiles?: readonly string[] },
+): Promise<number> {
+  const script = join(import.meta.dirname, "appender.ts");
+  const child = spawn(process.execPath, ["--import", "tsx", script, folder, String(plan.term), ...(plan.keyFiles ?? [])], {
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  let acknowledged = 0;
+  let seen = 0;
+  let rest = "";
+  child.stdout.on("data", (bytes: Buffer) => {
+    const lines = (rest + bytes.toString()).split("\n");
+    rest = lines.pop() ?? "";
+    for (const line of lines) acknowledged = Number(line);
+    seen += lines.length;
+    if (seen >= plan.afterAcks) child.kill("SIGKILL");
+  });
+  const [, signal] = await once(child, "close");
+  assert.equal(signal, "SIGKILL");
+  return acknowledged;
+}
+
+function sizeOf(entry: { readonly kind: string; readonly data?: Uint8Array } | undefined): number {
+  return entry?.data?.length ?? 0;
+}

@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { loadConfig, type NetInterface } from "../../../../src/daemon/config/index.ts";
+import { filesOf, ONE_INTERFACE } from "./support.ts";
+
+function device(name: string, address: string): NetInterface {
+  return { name, address, family: 4, prefixLength: 16, loopback: false, defaultRoute: false };
+}
+
+async function detect(interfaces: readonly NetInterface[], last?: string): Promise<string> {
+  const host = { hostName: () => "host1", interfaces: () => interfaces, lastAddress: (dataDir: string) => (dataDir === "/d" ? last : undefined) };
+  return (await loadConfig({ flags: new Map([["data-dir", "/d"]]), files: filesOf({}), host })).advertiseAddr;
+}
+
+describe("detection of the advertise address", () => {
+  const withVpn = [...ONE_INTERFACE, device("wg0", "10.9.0.1")];
+
+  it("ignores the bridges of container engines", async () => {
+    for (const name of ["docker0", "docker_gwbridge", "br-0123456789ab", "podman0", "cni-podman1", "cni0"]) {
+      assert.equal(await detect([device(name, "172.17.0.1"), ...ONE_INTERFACE]), "10.1.2.3", name);
+    }
+  });
+
+  it("uses a container bridge if there is no other private address", async () => {
+    assert.equal(await detect([device("docker0", "172.17.0.1")]), "172.17.0.1");
+  });
+
+  it("does not ignore a bridge that the administrator has named", async () => {
+    await assert.rejects(detect([...ONE_INTERFACE, device("br-lan", "192.168.1.1")]), /Multiple private IPv4 addresses/);
+  });
+
+  it("keeps the address of the previous run while the host still has it", async () => {
+    assert.equal(await detect(withVpn, "10.1.2.3"), "10.1.2.3");
+    assert.equal(await detect(ONE_INTERFACE, "10.7.7.7"), "10.1.2.3");
+    await assert.rejects(detect(withVpn, "10.7.7.7"), /Multiple private IPv4 addresses/);
+  });
+});

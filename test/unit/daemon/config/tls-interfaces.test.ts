@@ -1,0 +1,75 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { InterfaceTls, RuntimeConfig } from "../../../../src/daemon/config/index.ts";
+import { SETTINGS } from "../../../../src/daemon/config/table/index.ts";
+import { server } from "./support.ts";
+
+const DEFAULTS = {
+  ca_file: "default-ca",
+  cert_file: "default-cert",
+  key_file: "default-key",
+  tls_min_version: "TLSv1_2",
+  tls_cipher_suites: "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
+  verify_incoming: true,
+  verify_outgoing: true,
+};
+
+/** For each key: a value that differs from the default, and the fields that it changes. */
+const OVERRIDES: Record<string, readonly [string | boolean, Partial<RuntimeConfig["tls"]>]> = {
+  ca_file: ["own-ca", { caFile: "own-ca" }],
+  ca_path: ["own-cas", { caPath: "own-cas", caFile: "" }],
+  cert_file: ["own-cert", { certFile: "own-cert" }],
+  key_file: ["own-key", { keyFile: "own-key" }],
+  tls_min_version: ["TLSv1_3", { minVersion: "TLSv1.3" }],
+  tls_cipher_suites: ["TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384", { ciphers: "ECDHE-RSA-AES256-GCM-SHA384" }],
+  verify_incoming: [false, { verifyIncoming: false }],
+  verify_outgoing: [false, { verifyOutgoing: false }],
+  verify_server_hostname: [true, { verifyServerHostname: true }],
+  use_auto_cert: [true, {}],
+};
+
+describe("tls.<interface>", () => {
+  for (const { key, effect } of SETTINGS.filter((setting) => setting.key.startsWith("tls."))) {
+    it(`${key} changes no other interface`, async () => {
+      const [, section = "", name = ""] = key.split(".");
+      const [value, fields] = OVERRIDES[name] ?? assert.fail(`add ${name} to OVERRIDES`);
+      const { tls: base } = await server({ tls: { defaults: DEFAULTS } });
+      const { tls } = await server({ tls: { defaults: DEFAULTS, [section]: { [name]: value } } });
+      const changed = section === "https" ? { ...base, https: { ...base.https, ...fields } } : { ...base, ...fields };
+      assert.deepEqual(tls, effect === "none" ? base : changed);
+    });
+  }
+
+  it("enables nothing between agents when only https is configured", async () => {
+    const { tls } = await server({ tls: { https: DEFAULTS } });
+    const { tls: unset } = await server({});
+    assert.deepEqual({ ...tls, https: unset.https }, unset);
+  });
+
+  it("inherits tls.defaults and the top-level keys alike", async () => {
+    const { tls } = await server({ tls: { defaults: DEFAULTS } });
+    const expected: InterfaceTls = {
+      caFile: "default-ca",
+      caPath: "",
+      certFile: "default-cert",
+      keyFile: "default-key",
+      minVersion: "TLSv1.2",
+      ciphers: "ECDHE-RSA-AES128-GCM-SHA256",
+      verifyIncoming: true,
+    };
+    assert.deepEqual(tls.https, expected);
+    assert.deepEqual(tls, { ...tls, ...expected });
+    assert.deepEqual((await server(DEFAULTS)).tls, tls);
+  });
+
+  it("overrides the top-level verify_incoming, which verify_incoming_https cannot", async () => {
+    assert.equal((await server({ verify_incoming: true, verify_incoming_https: false })).tls.https.verifyIncoming, true);
+    assert.equal((await server({ verify_incoming: true, tls: { https: { verify_incoming: false } } })).tls.https.verifyIncoming, false);
+  });
+
+  it("names the full key of an invalid setting", async () => {
+    await assert.rejects(server({ tls: { https: { tls_min_version: "ssl3" } } }), /tls\.https\.tls_min_version: value ssl3/);
+    await assert.rejects(server({ tls: { internal_rpc: { tls_cipher_suites: "x" } } }), /tls\.internal_rpc\.tls_cipher_suites: invalid/);
+    await assert.rejects(server({ tls: { https: { verify_server_hostname: true } } }), /invalid config key tls\.https\.verify_server_hostname/);
+  });
+});

@@ -1,0 +1,91 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { AssignedWork } from "../../../../src/daemon/lifecycle/assigned-work.ts";
+import type { Assignments, Backend, RequestOf, SwarmChange } from "../../../../src/model/index.ts";
+import { maxAssignmentHistory } from "../../../../src/server/state/limits.ts";
+import { HandClock } from "../../../support/hand-clock.ts";
+import { numbers } from "../../../support/numbers.ts";
+import { Fixture, PLACED, secret, task } from "../../server/state/swarm-fixture.ts";
+
+const node = (id: string): SwarmChange => ({ table: "nodes", seen: undefined, put: { id, spec: { Role: "worker" }, status: {} } as never });
+const using = (id: string) => ({ ForceUpdate: 0, ContainerSpec: { Secrets: [{ SecretID: id, SecretName: id }] } });
+const many = (count: number, nodeId: string): readonly SwarmChange[] => Array.from({ length: count }, (_, at) => task(`many${at}`, { nodeId }));
+
+/** The agent of n1, at a server that answers without waiting. */
+function world({ takesDeltas = true } = {}) {
+  const fixture = new Fixture();
+  fixture.write([node("n1"), node("n2"), secret("s0", "s0"), secret("s1", "s1"), secret("s2", "s2")]);
+  const sent: Assignments[] = [];
+  const call = (_method: string, { changesOnly, held, options }: RequestOf<"Swarm.Assignments">) => {
+    const { value, index } = fixture.store.swarm.assignments("n1", undefined, changesOnly ? options.minIndex : 0, takesDeltas ? held : undefined);
+    sent.push(value);
+    return { value, meta: { index } };
+  };
+  const { signal } = new AbortController();
+  const clock = new HandClock();
+  const work = new AssignedWork({ backend: { call } as unknown as Backend, clock, nodeId: "n1", signal });
+  let index = 0;
+  const read = async (): Promise<Assignments> => {
+    const { value, meta } = await work.read(index, signal);
+    index = meta.index;
+    return value;
+  };
+  return { fixture, sent, clock, read };
+}
+
+function summary({ tasks, secrets }: Assignments): readonly string[] {
+  return [...tasks.map(({ id, desiredState }) => `${id} ${desiredState}`), ...secrets.map(({ id }) => id)].sort();
+}
+
+describe("an agent that follows its assignments", () => {
+  for (const takesDeltas of [true, false]) {
+    it(`knows what the store has after any changes, from a server ${takesDeltas ? "with" : "without"} deltas`, async () => {
+      const { fixture, sent, read } = world({ takesDeltas });
+      const next = numbers(7);
+      for (let step = 0; step < 1_500; step++) {
+        const number = next(6);
+        const id = `t${number}`;
+        const seen = fixture.store.swarm.view().tasks.get(id)?.modifyIndex ?? 0;
+        const kind = next(5);
+        if (kind === 0) fixture.write([{ table: "tasks", seen: undefined, delete: id }]);
+        else if (kind === 1) fixture.report({ taskId: id, seen, status: { ...PLACED.status, state: "running" } });
+        else if (kind === 2) assert.deepEqual(summary(await read()), summary(fixture.store.swarm.assignments("n1").value), `step ${step}`);
+        else fixture.write([task(id, { nodeId: `n${1 + next(2)}`, spec: using(`s${number % 3}`), desiredState: kind === 3 ? "running" : "shutdown" })]);
+      }
+      assert.equal(sent.filter(({ delta }) => delta !== undefined).length > 100, takesDeltas);
+    });
+  }
+
+  it("is sent neither its own reports nor a secret that it has", async () => {
+    const { fixture, sent, read } = world();
+    const { index } = fixture.write([task("a", { nodeId: "n1", spec: using("s0") })]);
+    await read();
+    fixture.report({ taskId: "a", seen: index, status: { ...PLACED.status, state: "running" } });
+    fixture.write([task("b", { nodeId: "n1", spec: using("s0") })]);
+    assert.deepEqual(summary(await read()), ["a running", "b running", "s0"]);
+    assert.deepEqual([sent[1]?.tasks, sent[1]?.secrets, sent[1]?.delta?.tasks.map(({ id }) => id)], [[], [], ["b"]]);
+  });
+
+  it("gets a list when it has missed more than the server remembers", async () => {
+    const { fixture, read } = world();
+    fixture.write([task("a", { nodeId: "n1" })]);
+    await read();
+    fixture.write(many(maxAssignmentHistory, "n1"));
+    const { tasks, delta } = await read();
+    assert.deepEqual([tasks.length, delta], [maxAssignmentHistory + 1, undefined]);
+  });
+
+  it("pauses between questions only while thousands of tasks change, and hardly at all in a small cluster", async () => {
+    const { fixture, sent, clock, read } = world();
+    fixture.write([task("a", { nodeId: "n1" })]);
+    await read();
+    fixture.write([...many(2_000, "n2"), task("b", { nodeId: "n1" })]);
+    assert.equal((await read()).delta?.pauseMs, 4);
+    fixture.now += 10_000;
+    fixture.write([task("c", { nodeId: "n1" })]);
+    const later = read();
+    assert.equal(sent.length, 2);
+    clock.turn(4);
+    assert.equal((await later).delta?.pauseMs, 0);
+  });
+});

@@ -1,0 +1,213 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { Runner } from "../../../../src/agent/tasks/index.ts";
+import { gatherLogs } from "../../../../src/daemon/lifecycle/gather-logs.ts";
+import { LogSender } from "../../../../src/daemon/lifecycle/log-sender.ts";
+import { type Clock, type MonotonicMs, realClock } from "../../../../src/lib/platform/index.ts";
+import { SystemRandom } from "../../../../src/lib/platform/random.ts";
+import type { Backend, LogLine, NodeRow, TaskLogOptions, TaskLogs, TaskRow } from "../../../../src/model/index.ts";
+import { LogExchange } from "../../../../src/orchestrator/log-exchange.ts";
+import { until } from "../../../support/until.ts";
+
+/** Time passes fifty times as fast. */
+const clock: Clock = {
+  ...realClock,
+  now: () => (realClock.now() * 50) as MonotonicMs,
+  after: (ms, run) => realClock.after(ms / 50, run),
+};
+const ALL: TaskLogOptions = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
+const line = (text: string): LogLine => ({ stream: "stdout", at: 1, text: Buffer.from(text) });
+
+/** Nodes and a leader as the methods show them. */
+class Cluster {
+  readonly tasks: TaskRow[] = [];
+  readonly nodes: NodeRow[] = [];
+  readonly #logs = new LogExchange(clock);
+  readonly #tellers: LogSender[] = [];
+  readonly end = new AbortController();
+
+  readonly backend = {
+    call: async (method: string, request: never) => this.#answer(method, request),
+  } as unknown as Backend;
+
+  /** `output` undefined: the node does not answer. */
+  node(id: string, output: Readonly<Record<string, () => AsyncIterable<readonly LogLine[]>>> | undefined, state = "ready"): void {
+    this.nodes.push({ id, agentName: `agent-${id}`, status: { state } } as unknown as NodeRow);
+    if (output === undefined) return;
+    this.add(id, { logs: () => Object.entries(output).map(([taskId, lines]) => ({ taskId, lines: lines() })) });
+  }
+
+  add(id: string, runner: Pick<Runner, "logs">): void {
+    const logger = { debug: () => undefined } as never;
+    this.#tellers.push(new LogSender({ nodeId: id, backend: this.backend, runner, logger, clock, signal: this.end.signal }));
+  }
+
+  task(id: string, nodeId: string): void {
+    this.tasks.push({ id, nodeId, serviceId: "web", status: { state: "running" } } as unknown as TaskRow);
+  }
+
+  gather(wish: Partial<TaskLogOptions> = {}, signal = this.end.signal): AsyncIterable<TaskLogs> {
+    return gatherLogs({ serviceId: "web" }, { wish: { ...ALL, ...wish }, signal }, { backend: this.backend, clock, random: new SystemRandom() });
+  }
+
+  async #answer(method: string, request: { session: string; begin: boolean; waitMs: number; pieces: []; name: string; payload: Buffer }): Promise<unknown> {
+    switch (method) {
+      case "Swarm.Tasks":
+        return { value: this.tasks };
+      case "Swarm.Nodes":
+        return { value: this.nodes };
+      case "Event.Fire":
+        for (const teller of this.#tellers) teller.receive(request);
+        return undefined;
+      case "Swarm.TellLogs":
+        return { isWanted: await this.#logs.tell(request.session, request.pieces) };
+      case "Swarm.TakeLogs":
+        return this.#logs.take(request);
+      default:
+        throw new Error(method);
+    }
+  }
+}
+
+async function* said(...texts: readonly string[]): AsyncGenerator<readonly LogLine[]> {
+  for (const text of texts) yield [line(text)];
+}
+
+/** A task that writes nothing. */
+async function* silence(signal: AbortSignal, ended: () => void): AsyncGenerator<readonly LogLine[]> {
+  await new Promise<void>((resolve) => signal.addEventListener("abort", () => resolve(), { once: true }));
+  ended();
+}
+
+async function textsOf(logs: AsyncIterable<TaskLogs>): Promise<readonly string[]> {
+  const texts: string[] = [];
+  for await (const part of logs) {
+    if (part.kind === "missing") texts.push(`missing ${part.nodes.map(({ name }) => name).join()}`);
+    else if (part.kind === "fault") texts.push(`${part.taskId} fault ${part.fault}`);
+    else texts.push(...part.lines.map(({ text }) => `${part.taskId} ${Buffer.from(text).toString()}`));
+  }
+  return texts;
+}
+
+describe("the output of a service's tasks", { timeout: 60_000 }, () => {
+  it("comes from all nodes; those that do not answer are named, and it ends", async () => {
+    const cluster = new Cluster();
+    cluster.node("a", { one: () => said("1", "2"), two: () => said("x".repeat(200_000)) });
+    cluster.node("b", {
+      three: async function* () {
+        yield [line("3")];
+        throw new Error("unreadable");
+      },
+    });
+    cluster.node("silent", undefined);
+    cluster.node("dead", undefined, "down");
+    for (const [task, node] of [
+      ["one", "a"],
+      ["two", "a"],
+      ["three", "b"],
+      ["four", "silent"],
+      ["five", "dead"],
+      ["six", "dead"],
+    ] as const)
+      cluster.task(task, node);
+    const texts = await textsOf(cluster.gather());
+    assert.deepEqual(
+      texts.filter((text) => text.startsWith("one")),
+      ["one 1", "one 2"],
+    );
+    assert(texts.includes(`two ${"x".repeat(200_000)}`));
+    assert.deepEqual(texts.filter((text) => /three|missing/.test(text)).sort(), [
+      "missing agent-dead",
+      "missing agent-silent",
+      "three 3",
+      "three fault unreadable",
+    ]);
+  });
+
+  it("ignores the tasks of a node that is no longer in the cluster", async () => {
+    const cluster = new Cluster();
+    cluster.node("present", { one: () => said("1") });
+    cluster.task("one", "present");
+    cluster.task("two", "removed");
+    assert.deepEqual(await textsOf(cluster.gather()), ["one 1"]);
+  });
+
+  it("reports an unavailable node to a follower without waiting for the end", async () => {
+    const cluster = new Cluster();
+    cluster.node("dead", undefined, "down");
+    cluster.task("one", "dead");
+    for await (const part of cluster.gather({ follow: true })) {
+      if (part.kind === "missing") continue;
+      assert.deepEqual(part, { kind: "fault", taskId: "one", fault: "node agent-dead is not available" });
+      break;
+    }
+  });
+
+  it("of a service that has no tasks is nothing", async () => {
+    assert.deepEqual(await textsOf(new Cluster().gather()), []);
+  });
+
+  it("is followed, also that of later tasks, until nobody reads any more", async () => {
+    const cluster = new Cluster();
+    const output: Record<string, () => AsyncIterable<readonly LogLine[]>> = {};
+    let stopped = 0;
+    const forever = (text: string) =>
+      async function* (): AsyncGenerator<readonly LogLine[]> {
+        try {
+          for (;;) {
+            yield [line(text)];
+            await new Promise((resolve) => setTimeout(resolve, 10));
+          }
+        } finally {
+          stopped++;
+        }
+      };
+    output["one"] = forever("1");
+    cluster.node("a", output);
+    cluster.task("one", "a");
+    const reader = new AbortController();
+    const seen = new Set<string>();
+    for await (const part of cluster.gather({ follow: true }, reader.signal)) {
+      assert.equal(part.kind, "lines");
+      seen.add(part.taskId);
+      if (seen.has("one") && cluster.tasks.length === 1) {
+        output["two"] = forever("2");
+        cluster.task("two", "a");
+      }
+      if (seen.has("two")) reader.abort();
+    }
+    await until("the node tells no more", () => stopped === 2);
+  });
+
+  it("is not held for a reader that has gone while a task is silent", async () => {
+    const cluster = new Cluster();
+    let [begun, stopped] = [false, false];
+    cluster.node("a", {});
+    cluster.task("one", "a");
+    const runner: Pick<Runner, "logs"> = {
+      logs: (_of, _wish, signal) => {
+        begun = true;
+        return [{ taskId: "one", lines: silence(signal, () => (stopped = true)) }];
+      },
+    };
+    cluster.add("a", runner);
+    const reader = new AbortController();
+    const reading = textsOf(cluster.gather({ follow: true }, reader.signal));
+    await until("the node is asked", () => begun);
+    reader.abort();
+    assert.deepEqual(await reading, []);
+    await until("the node tells no more", () => stopped);
+  });
+});
+
+describe("LogExchange", () => {
+  it("makes a sender wait when the reader is behind, even if the lines are empty", async () => {
+    const exchange = new LogExchange(realClock);
+    await exchange.take({ session: "s", begin: true, waitMs: 0 });
+    const lines = Array.from({ length: 20_000 }, () => line(""));
+    const sending = exchange.tell("s", [{ taskId: "t", lines, isLast: false, fault: "" }]);
+    const outcome = await Promise.race([sending, new Promise((resolve) => setImmediate(resolve, "waiting"))]);
+    exchange.close();
+    assert.equal(outcome, "waiting");
+  });
+});

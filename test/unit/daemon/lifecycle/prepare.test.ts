@@ -1,0 +1,40 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { after, describe, it } from "node:test";
+import { MembershipFile } from "../../../../src/daemon/lifecycle/membership.ts";
+import { prepareCluster } from "../../../../src/daemon/lifecycle/prepare.ts";
+import { digestOf, parseJoinToken } from "../../../../src/lib/pki/index.ts";
+import { realClock } from "../../../../src/lib/platform/clock.ts";
+import { RealFiles } from "../../../../src/lib/platform/files.ts";
+import { SystemRandom } from "../../../../src/lib/platform/random.ts";
+import { removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { configOf } from "../../server/cluster.ts";
+
+describe("prepareCluster", () => {
+  const folder = scratchFolder("prepare");
+  after(() => removeFolder(folder));
+  const dataDir = join(folder, "data");
+  const files = new RealFiles();
+
+  it("leaves a data directory that begins a cluster of which the join tokens are, once", async () => {
+    const platform = { clock: realClock, random: new SystemRandom(), files };
+    const asked = {
+      config: { ...configOf(1), dataDir },
+      platform,
+      interfaces: [],
+      listen: "127.0.0.1:0",
+      advertise: "10.0.0.1",
+      accessToken: "5f0d1c2e-9a3b-4c7d-8e1f-00c0ffee0001",
+    };
+    const { joinTokens, address } = await prepareCluster(asked);
+
+    const membership = await new MembershipFile(files, dataDir).read();
+    const { authority, joinSecrets } = membership?.founding ?? {};
+    const digest = digestOf(authority?.certificate ?? "");
+    assert.deepEqual(parseJoinToken(joinTokens.worker), { digest, secret: joinSecrets?.worker });
+    assert.deepEqual(parseJoinToken(joinTokens.manager), { digest, secret: joinSecrets?.manager });
+    assert.equal(address, "10.0.0.1:0");
+    await assert.rejects(prepareCluster(asked), { code: "config", message: /belongs to a cluster already/ });
+    await assert.rejects(prepareCluster({ ...asked, advertise: "no-such-interface" }), { code: "config", message: /advertise/ });
+  });
+});

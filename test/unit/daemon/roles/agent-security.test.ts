@@ -1,0 +1,48 @@
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, describe, it } from "node:test";
+import type { RuntimeConfig } from "../../../../src/daemon/config/index.ts";
+import { AgentSecurity } from "../../../../src/daemon/roles/agent-security.ts";
+import { RealFiles } from "../../../../src/lib/platform/files.ts";
+import { removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { AUTHORITY, CLIENT_KEY, SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
+import { configOf } from "../../server/cluster.ts";
+
+const folder = scratchFolder("agent-security");
+after(() => removeFolder(folder));
+const at = (name: string, content: string): string => {
+  writeFileSync(join(folder, name), content);
+  return join(folder, name);
+};
+const [certFile, keyFile, caFile] = [at("cert.pem", SERVER_CERT), at("key.pem", SERVER_KEY), at("ca.pem", AUTHORITY)];
+
+function open(tls: Partial<RuntimeConfig["tls"]>, server = true): Promise<AgentSecurity> {
+  const config = configOf(1);
+  return AgentSecurity.open({ ...config, server, tls: { ...config.tls, ...tls } }, new RealFiles());
+}
+
+describe("AgentSecurity", () => {
+  // Consul 1.8.7, asked with these settings.
+  const faults: readonly (readonly [tls: Partial<RuntimeConfig["tls"]>, message: string])[] = [
+    [{ verifyIncoming: true }, "VerifyIncoming set but no CA certificates were provided"],
+    [{ verifyIncoming: true, caFile }, "VerifyIncoming requires either a Cert and Key pair in the configuration file, or auto_encrypt/auto_config be enabled"],
+    [{ verifyOutgoing: true }, "VerifyOutgoing set, and no CA certificate provided!"],
+    [{ autoEncrypt: true, caFile }, "auto_encrypt.tls can only be used on a client."],
+    [{ caFile, certFile, keyFile: at("other.pem", CLIENT_KEY) }, "Failed to load cert/key pair: tls: private key does not match public key"],
+  ];
+  for (const [tls, message] of faults) it(`says ${message}`, async () => assert.rejects(open(tls), { code: "config", message }));
+
+  it("keeps plain text where nothing is asked for, and its connections where a reload changes nothing", async () => {
+    const plain = await open({});
+    assert.equal(plain.current.context, undefined);
+    const security = await open({ caFile, certFile, keyFile, verifyIncoming: true, verifyOutgoing: true });
+    const before = security.current;
+    const config = configOf(1);
+
+    (await security.prepare({ ...config, tls: { ...config.tls, caFile, certFile, keyFile, verifyIncoming: true, verifyOutgoing: true } }))();
+
+    assert.equal(security.current, before);
+    assert.ok(before.context?.canAnswer);
+  });
+});

@@ -1,0 +1,61 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { Configuration } from "../../../../src/cluster/raft/index.ts";
+import { leaveAsServer } from "../../../../src/daemon/roles/leave.ts";
+import type { Logger } from "../../../../src/lib/platform/index.ts";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import { asNodeId } from "../../../../src/lib/util/ids.ts";
+import type { Backend } from "../../../../src/model/index.ts";
+import { HandClock } from "../../../support/hand-clock.ts";
+
+const servers = (...names: readonly string[]): Configuration => ({
+  servers: names.map((name) => ({ id: asNodeId(name), name, address: `${name}:8300`, suffrage: "voter" })),
+});
+
+/** The server `b` of two, which leaves with a token that may not remove servers. */
+function leaving() {
+  let configuration = servers("a", "b");
+  const clock = new HandClock();
+  const warnings: string[] = [];
+  const logger: Logger = { trace() {}, debug() {}, info() {}, warn: (text) => warnings.push(text), error() {}, named: () => logger };
+  const listeners = new Set<(configuration: Configuration) => void>();
+  const raft = {
+    status: () => ({ id: asNodeId("b"), configuration }),
+    onConfiguration: (listener: (configuration: Configuration) => void) => {
+      listeners.add(listener);
+      return { [Symbol.dispose]: () => void listeners.delete(listener) };
+    },
+  };
+  const denied = (): Promise<never> => Promise.reject(new KvorumError("permission-denied", "Permission denied"));
+  const backend: Backend = { call: denied, saveSnapshot: denied, restoreSnapshot: denied };
+  let hasLeft = false;
+  const left = leaveAsServer({ raft, backend, pools: undefined, clock, logger, handOver: async () => undefined, drainMs: 0 }).then(() => (hasLeft = true));
+  const put = (next: Configuration): void => {
+    configuration = next;
+    for (const listener of [...listeners]) listener(next);
+  };
+  return { clock, warnings, left, put, gone: () => hasLeft };
+}
+
+const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+describe("a server that leaves and may not take itself out of raft's configuration", () => {
+  it("stays until the leader has done it, so that it is missed in no vote", async () => {
+    const { warnings, left, put, gone } = leaving();
+    await settled();
+    put(servers("a", "b", "c"));
+    await settled();
+    assert.equal(gone(), false);
+    put(servers("a", "c"));
+    await left;
+    assert.deepEqual(warnings, []);
+  });
+
+  it("goes after a while where nobody does, and says so", async () => {
+    const { clock, warnings, left } = leaving();
+    await settled();
+    clock.turn(5_000);
+    await left;
+    assert.deepEqual(warnings, ["Not taken out of raft's configuration while leaving"]);
+  });
+});

@@ -1,0 +1,86 @@
+import assert from "node:assert/strict";
+import dgram from "node:dgram";
+import { once } from "node:events";
+import { connect, createServer, type Socket } from "node:net";
+import { after, before, describe, it } from "node:test";
+import { keepAlive } from "../../../../src/lib/platform/keep-alive.ts";
+import { RealNetwork } from "../../../../src/lib/platform/network.ts";
+import { type SystemCalls, systemCalls } from "../../../../src/lib/platform/system-calls.ts";
+import { cannotRun } from "../../../support/missing.ts";
+
+describe("system calls", () => {
+  let calls: SystemCalls | undefined;
+  before(async () => {
+    calls = await systemCalls();
+  });
+
+  for (const [everywhere, asked] of [
+    ["0.0.0.0", "127.0.0.1"],
+    ["0.0.0.0", "127.0.0.2"],
+    ["[::]", "127.0.0.3"],
+    ["[::]", "::1"],
+  ] as const) {
+    it(`an answer by UDP of a socket at ${everywhere} leaves from ${asked} when that was asked (RFC 2181 §4)`, async (t) => {
+      if (calls === undefined) return cannotRun(t, "Linux with the package koffi", { installable: false });
+      const client = dgram.createSocket(asked.includes(":") ? "udp6" : "udp4");
+      after(() => client.close());
+      client.bind(0, asked.includes(":") ? "::1" : "127.0.0.1");
+      await once(client, "listening");
+      const { port } = client.address(); // of another protocol's numbers, mostly free at other addresses too
+      const heard: string[] = [];
+      await using socket = await new RealNetwork().bindDatagrams(
+        `${everywhere}:${port > 60_000 ? port - 7 : port + 7}`,
+        {
+          onMessage: (bytes, from) => {
+            heard.push(from.host);
+            socket.send(Buffer.from(`now ${bytes}`), from);
+            setImmediate(() => socket.send(Buffer.from(`later ${bytes}`), from));
+          },
+          onSendFailed: (_to, error) => assert.fail(error),
+        },
+        { answers: true },
+      );
+      client.connect(Number(socket.address.split(":").at(-1)), asked); // from now on it hears nobody else
+      await once(client, "connect");
+      client.send("a");
+      assert.deepEqual([String((await once(client, "message"))[0]), String((await once(client, "message"))[0])], ["now a", "later a"]);
+      assert.equal(heard.length, 1);
+    });
+  }
+
+  it("an address that is taken is told of", async (t) => {
+    if (calls === undefined) return cannotRun(t, "Linux with the package koffi", { installable: false });
+    const other = dgram.createSocket("udp4").bind(0, "127.0.0.1");
+    after(() => other.close());
+    await once(other, "listening");
+    const handlers = { onMessage: () => undefined, onSendFailed: () => undefined };
+    await assert.rejects(new RealNetwork().bindDatagrams(`0.0.0.0:${other.address().port}`, handlers, { answers: true }), {
+      code: "unavailable",
+      message: /EADDRINUSE/,
+    });
+  });
+
+  it("an idle connection is given up after five minutes without an answer, not earlier", async (t) => {
+    if (calls === undefined) return cannotRun(t, "Linux with the package koffi", { installable: false });
+    const { default: koffi } = await import("koffi");
+    const getsockopt = koffi.load(null).func("int getsockopt(int, int, int, void *, void *)");
+    const server = createServer().listen(0, "127.0.0.1");
+    await once(server, "listening");
+    const address = server.address();
+    assert(typeof address === "object" && address !== null);
+    const client = connect(address.port, "127.0.0.1");
+    const [socket] = (await once(server, "connection")) as [Socket & { readonly _handle: { readonly fd: number } }];
+    keepAlive(socket); // may still have to load what it needs
+    await new Promise((resolve) => setImmediate(resolve));
+
+    keepAlive(socket);
+
+    const seconds = [4, 5, 6].map((name) => {
+      const value = Buffer.alloc(4);
+      getsockopt(socket._handle.fd, 6, name, value, Buffer.from([4, 0, 0, 0]));
+      return value.readInt32LE();
+    });
+    for (const end of [client, socket, server]) "destroy" in end ? end.destroy() : end.close();
+    assert.deepEqual(seconds, [15, 15, 20]);
+  });
+});

@@ -1,0 +1,53 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { lstatSync } from "node:fs";
+import { connect, createServer } from "node:net";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { listenAtPath } from "../../../../src/lib/platform/index.ts";
+import { RunningProgram, removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { until } from "../../../support/until.ts";
+
+describe("listenAtPath", () => {
+  let folder = "";
+  before(() => {
+    folder = scratchFolder("unix");
+  });
+  after(() => removeFolder(folder));
+
+  const LISTENER = "require('net').createServer().listen(process.argv[1])";
+
+  it("replaces the socket of a process that was killed, and not one where somebody answers", async () => {
+    const path = join(folder, "socket");
+    const killed = new RunningProgram({ command: process.execPath, args: ["-e", LISTENER, path], logFile: join(folder, "log") });
+    const isOpen = () =>
+      new Promise<boolean>((resolve) => {
+        const probe = connect({ path }, () => resolve(true)).on("error", () => resolve(false));
+        probe.unref();
+      });
+    await until("somebody listens", isOpen);
+    await assert.rejects(listenAtPath(createServer(), path), { code: "EADDRINUSE" });
+    killed.signal("SIGKILL");
+    await killed.exited;
+    const server = createServer((socket) => socket.end());
+    await listenAtPath(server, path);
+    assert.equal(await isOpen(), true);
+    server.close();
+    await once(server, "close");
+  });
+
+  it("gives the socket the mode and the owner that are asked for (unix_sockets)", async () => {
+    const path = join(folder, "own");
+    const server = createServer();
+    const [user, group] = [String(process.getuid?.()), String(process.getgid?.())];
+    await listenAtPath(server, path, { user, group, mode: "0600" });
+    const { mode, uid, gid } = lstatSync(path);
+    assert.deepEqual([mode & 0o777, String(uid), String(gid)], [0o600, user, group]);
+    server.close();
+    await assert.rejects(
+      listenAtPath(createServer(), path, { user: "", group: "", mode: "rw" }),
+      /invalid unix_sockets.mode "rw": it is no octal number such as 0660/,
+    );
+    await assert.rejects(listenAtPath(createServer(), path, { user: "", group: "no such group", mode: "" }), /invalid unix_sockets.group: .*no such group/);
+  });
+});

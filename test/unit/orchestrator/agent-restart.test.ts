@@ -1,0 +1,133 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { NodeRow, SwarmSpec } from "../../../src/model/index.ts";
+import { admit } from "../../../src/orchestrator/admissions.ts";
+import { hasLeft, RESTART_GRACE_LABEL, statusCodeOf, withoutTimes } from "../../../src/orchestrator/plan/index.ts";
+import { Reports } from "../../../src/orchestrator/reports.ts";
+import { ApiSwarm } from "./control/support.ts";
+
+const GRACE = { Labels: { [RESTART_GRACE_LABEL]: "4s" } };
+
+/** Returns a cluster of two nodes with one task on n1. */
+async function startCluster(spec: Partial<SwarmSpec> = GRACE): Promise<ApiSwarm> {
+  const swarm = new ApiSwarm();
+  swarm.addCluster();
+  const cluster = swarm.view.cluster ?? assert.fail();
+  swarm.write([{ table: "clusters", seen: undefined, put: { ...withoutTimes(cluster), spec: { ...cluster.spec, ...spec } } }]);
+  swarm.addNode("n1");
+  swarm.addService("web");
+  await swarm.run(500);
+  swarm.addNode("n2");
+  await swarm.run(200);
+  return swarm;
+}
+
+const nodeOf = (swarm: ApiSwarm, id = "n1"): NodeRow => swarm.view.nodes.get(id) ?? assert.fail();
+const announceStop = (swarm: ApiSwarm) => new Reports(swarm.context).take({ nodeId: "n1", stopping: true, statuses: [] });
+
+async function restart(swarm: ApiSwarm): Promise<void> {
+  swarm.sight("n1", "alive");
+  await admit(swarm.context, { secret: "", agentName: "n1", agentId: "n1", address: "10.0.0.1", managerAddress: "", availability: "active" });
+  await swarm.run(500);
+}
+
+const STOPS: Readonly<Record<string, (swarm: ApiSwarm) => Promise<void>>> = {
+  "a manager that announced its stop": async (swarm) => {
+    await announceStop(swarm);
+    await swarm.run(200);
+    swarm.sight("n1", "failed");
+  },
+  "a worker of an earlier version that left the gossip pool": async (swarm) => {
+    swarm.sight("n1", "leaving");
+    await swarm.run(200);
+    swarm.sight("n1", "left");
+  },
+};
+
+for (const [name, stop] of Object.entries(STOPS)) {
+  describe(name, () => {
+    it("keeps its tasks if it returns within the grace period, across a leader change", async () => {
+      await using swarm = await startCluster();
+      const tasks = swarm.tasks("web");
+      await stop(swarm);
+      await swarm.run(2_000);
+      swarm.lead();
+      swarm.addService("new", { Mode: { Replicated: { Replicas: 2 } } });
+      await swarm.run(1_000);
+      assert.equal(nodeOf(swarm).status.state, "unknown");
+      assert.deepEqual(swarm.running("new"), ["1@n2", "2@n2"]);
+      await restart(swarm);
+      assert.deepEqual(nodeOf(swarm).status, { state: "ready", message: "", address: "10.0.0.1" });
+      await swarm.run(5_000);
+      assert.deepEqual(swarm.tasks("web"), tasks);
+    });
+
+    it("loses its tasks when the grace period ends", async () => {
+      await using swarm = await startCluster();
+      await stop(swarm);
+      await swarm.run(3_500);
+      assert.deepEqual(swarm.running("web"), ["1@n1"]);
+      await swarm.run(2_000);
+      assert.equal(nodeOf(swarm).status.state, "down");
+      assert.deepEqual(swarm.running("web"), ["1@n2"]);
+    });
+  });
+}
+
+describe("the restart grace period", () => {
+  it("ends when the agent is admitted again before gossip noticed its absence", async () => {
+    await using swarm = await startCluster();
+    await announceStop(swarm);
+    await swarm.run(200);
+    await new Reports(swarm.context).take({ nodeId: "n1", description: nodeOf(swarm).description, statuses: [] });
+    assert.equal(nodeOf(swarm).status.state, "unknown");
+    await restart(swarm);
+    assert.equal(nodeOf(swarm).status.state, "ready");
+    swarm.sight("n1", "failed");
+    await swarm.run(1_000);
+    assert.deepEqual(swarm.running("web"), ["1@n2"]);
+  });
+
+  it("does not apply to a node without tasks", async () => {
+    await using swarm = await startCluster();
+    swarm.sight("n2", "left");
+    await swarm.run(200);
+    assert(hasLeft(nodeOf(swarm, "n2")));
+  });
+
+  it("must be a duration that is not negative", async () => {
+    await using swarm = await startCluster();
+    for (const value of ["soon", "-1s"]) {
+      const path = `POST /swarm/update?version=${swarm.view.cluster?.modifyIndex}`;
+      assert.match(await swarm.refusal(path, { Labels: { [RESTART_GRACE_LABEL]: value } }), /^400 invalid value .* kvorum.restart-grace/);
+    }
+  });
+});
+
+describe("a longer heartbeat period", () => {
+  it("delays the failover of a silent node, which gets no new tasks meanwhile", async () => {
+    await using swarm = await startCluster({ Dispatcher: { HeartbeatPeriod: 7e9 } });
+    swarm.sight("n1", "failed");
+    await swarm.run(200);
+    swarm.addService("new", { Mode: { Replicated: { Replicas: 2 } } });
+    await swarm.run(5_000);
+    assert.deepEqual([nodeOf(swarm).status.state, ...swarm.running("web"), ...swarm.running("new")], ["ready", "1@n1", "1@n2", "2@n2"]);
+    await swarm.run(2_000);
+    assert.deepEqual(swarm.running("web"), ["1@n2"]);
+  });
+});
+
+describe("the code of a node status", () => {
+  const address = "10.0.0.1";
+
+  it("is recognized in the messages that earlier versions stored", () => {
+    assert.equal(statusCodeOf({ state: "down", message: "the node has left the cluster", address }), "left");
+    assert.equal(statusCodeOf({ state: "disconnected", message: "the node leaves the cluster as soon as its tasks run elsewhere", address }), "leaving");
+    assert.equal(statusCodeOf({ state: "down", message: "heartbeat failure", address }), undefined);
+  });
+
+  it("does not depend on the message, and is ignored if it contradicts the state", () => {
+    assert.equal(statusCodeOf({ state: "down", message: "reworded", address, code: "left" }), "left");
+    assert.equal(statusCodeOf({ state: "ready", message: "", address, code: "stopped" }), undefined);
+  });
+});

@@ -1,0 +1,170 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { CAPABILITY_TITLES, type Capability, type Explanation, type NodeDescription, type TaskRow } from "../../../src/model/index.ts";
+import { isWanted } from "../../../src/orchestrator/plan/index.ts";
+import { Reports } from "../../../src/orchestrator/reports.ts";
+import { TrafficTable } from "../../../src/orchestrator/traffic-table.ts";
+import { ApiSwarm } from "./control/support.ts";
+
+const CONTAINER = { ContainerSpec: { Image: "web" } };
+const PROCESS = { ContainerSpec: { Image: "process", Args: ["true"] } };
+
+/** A task template for each capability that needs it. */
+const TEMPLATES: Readonly<Record<Capability, object>> = {
+  containers: CONTAINER,
+  processes: PROCESS,
+  "process-limits": { ...PROCESS, Resources: { Limits: { MemoryBytes: 2 ** 25 } } },
+  "process-user": { ContainerSpec: { ...PROCESS.ContainerSpec, User: "www" } },
+  overlay: { ...CONTAINER, Networks: [{ Target: "plain" }] },
+  "encrypted-overlay": { ...CONTAINER, Networks: [{ Target: "secure" }] },
+};
+const ENGINE_DOWN = { MissingCapabilities: { containers: { reason: "The engine is down" } }, EngineOutage: "recent" } as const;
+const ENGINE_LOST = { ...ENGINE_DOWN, EngineOutage: "lost" } as const;
+
+async function createSwarm(nodes: readonly string[]): Promise<ApiSwarm> {
+  const swarm = new ApiSwarm();
+  swarm.addCluster();
+  for (const name of nodes) swarm.addNode(name);
+  await swarm.got("POST /networks/create", { Name: "plain", Driver: "overlay" });
+  await swarm.got("POST /networks/create", { Name: "secure", Driver: "overlay", Options: { encrypted: "" } });
+  return swarm;
+}
+
+/** Sends a node report that replaces the node's capabilities and engine outage. */
+async function report(swarm: ApiSwarm, nodeId: string, changes: Partial<NodeDescription>): Promise<void> {
+  const stored = swarm.view.nodes.get(nodeId)?.description ?? assert.fail(`no node ${nodeId}`);
+  const { MissingCapabilities: _missing, EngineOutage: _outage, ...base } = stored;
+  await new Reports(swarm.context).take({ nodeId, description: { ...base, ...changes }, statuses: [] });
+}
+
+async function createService(swarm: ApiSwarm, TaskTemplate: object, more: object = {}): Promise<string> {
+  return (await swarm.got("POST /services/create", { Name: "web", TaskTemplate, ...more }))["ID"] ?? "";
+}
+
+function wantedTasks(swarm: ApiSwarm, id: string): readonly TaskRow[] {
+  return swarm.tasks(id).filter(isWanted);
+}
+
+async function why(swarm: ApiSwarm, name: string): Promise<Explanation> {
+  return (await swarm.got(`GET /swarm/why?name=${name}`)) as unknown as Explanation;
+}
+
+describe("scheduling by node capabilities", () => {
+  for (const [capability, template] of Object.entries(TEMPLATES)) {
+    it(`keeps one task pending with the reason until a node has "${capability}"`, async () => {
+      await using swarm = await createSwarm(["n1", "n2"]);
+      for (const node of ["n1", "n2"]) await report(swarm, node, { MissingCapabilities: { [capability]: { reason: "Broken" } } });
+      const id = await createService(swarm, template);
+      await swarm.run(2_000);
+      const title = CAPABILITY_TITLES[capability as Capability];
+      assert.deepEqual(
+        swarm.tasks(id).map(({ status }) => [status.state, status.error]),
+        [["pending", `no suitable node (missing capability on 2 nodes): ${title} are unavailable on n1: Broken`]],
+      );
+      assert.deepEqual((await why(swarm, "web")).tasks[0]?.remedies, [`Enable ${title} on n1 or n2: Broken`]);
+      assert.ok((await why(swarm, "n1")).summary.endsWith(`${title} are unavailable (Broken)`));
+
+      await report(swarm, "n2", {});
+      await swarm.run(1_000);
+      assert.deepEqual(swarm.running(id), ["1@n2"]);
+      assert.equal(swarm.tasks(id).length, 1);
+    });
+  }
+
+  const broken = { reason: "Broken" };
+  const harmless: readonly (readonly [string, object, NonNullable<NodeDescription["MissingCapabilities"]>])[] = [
+    ["a plain process", PROCESS, { containers: broken, overlay: broken, "process-limits": broken, "process-user": broken }],
+    ["a container", { ...CONTAINER, Resources: { Limits: { Pids: 9 } } }, { processes: broken, overlay: broken, "process-limits": broken }],
+    ["a process of the agent's own user", TEMPLATES["process-user"], { "process-user": { ...broken, except: ["www"] } }],
+    ["a process with a supported limit", TEMPLATES["process-limits"], { "process-limits": { ...broken, except: ["memory"] } }],
+    ["a container on an overlay network of a single node", TEMPLATES.overlay, { overlay: broken, "encrypted-overlay": broken }],
+  ];
+  for (const [title, template, MissingCapabilities] of harmless) {
+    it(`ignores capabilities that ${title} does not need`, async () => {
+      await using swarm = await createSwarm(["n1"]);
+      await report(swarm, "n1", { MissingCapabilities });
+      const id = await createService(swarm, template);
+      await swarm.run(1_000);
+      assert.deepEqual(swarm.running(id), ["1@n1"]);
+    });
+  }
+
+  it("keeps the task of a global service pending on a node without an engine", async () => {
+    await using swarm = await createSwarm(["n1", "n2"]);
+    await report(swarm, "n1", ENGINE_LOST);
+    const id = await createService(swarm, CONTAINER, { Mode: { Global: {} } });
+    await swarm.run(2_000);
+    const states = swarm.tasks(id).map(({ nodeId, status }) => `${nodeId} ${status.state}`);
+    assert.deepEqual(states.sort(), ["n1 pending", "n2 running"]);
+  });
+
+  it("shows capabilities in the node list only on request", async () => {
+    await using swarm = new ApiSwarm();
+    swarm.addNode("n1");
+    await report(swarm, "n1", ENGINE_DOWN);
+    for (const path of ["/nodes", "/nodes/n1"]) assert.doesNotMatch(JSON.stringify(await swarm.got(`GET ${path}`)), /Capabilities|Outage/);
+    const nodes = await swarm.got("GET /nodes?capabilities=1");
+    assert.deepEqual(nodes[0]?.["MissingCapabilities"], [{ Name: "containers", Reason: "The engine is down" }]);
+  });
+});
+
+describe("an engine outage", () => {
+  it("moves a task that has not started, even if it may not be restarted", async () => {
+    await using swarm = await createSwarm(["n1"]);
+    const node = swarm.nodes.get("n1") ?? assert.fail();
+    node.connected = false;
+    const id = await createService(swarm, { ...CONTAINER, RestartPolicy: { Condition: "none" } });
+    await swarm.run(500);
+    swarm.addNode("n2");
+    await report(swarm, "n1", ENGINE_LOST);
+    await swarm.run(1_000);
+    assert.deepEqual(swarm.running(id), ["1@n2"]);
+  });
+
+  it("leaves running tasks alone while it is recent, and replaces containers once it is lost", async () => {
+    await using swarm = await createSwarm(["n1"]);
+    const id = await createService(swarm, TEMPLATES.overlay);
+    const processId = await createService(swarm, PROCESS, { Name: "api" });
+    await swarm.run(1_000);
+    swarm.addNode("n2");
+    await report(swarm, "n1", ENGINE_DOWN);
+    await swarm.run(5_000);
+    assert.deepEqual([swarm.running(id), swarm.tasks(id).length], [["1@n1"], 1]);
+
+    await report(swarm, "n1", ENGINE_LOST);
+    await swarm.run(2_000);
+    assert.deepEqual([swarm.running(id), swarm.running(processId)], [["1@n2"], ["1@n1"]]);
+  });
+
+  it("takes lost containers out of traffic, and keeps them if the engine recovers first", async () => {
+    await using swarm = await createSwarm(["n1"]);
+    const id = await createService(swarm, TEMPLATES.overlay);
+    await swarm.run(1_000);
+    const taskIds = wantedTasks(swarm, id).map((task) => task.id);
+    const table = new TrafficTable();
+    const routed = (): readonly string[] => {
+      table.absorb(swarm.view);
+      return table.since(0, false).services.flatMap(({ tasks }) => tasks.map((task) => task.id));
+    };
+    assert.deepEqual(routed(), taskIds);
+
+    await report(swarm, "n1", ENGINE_LOST);
+    await swarm.run(2_000);
+    assert.deepEqual(routed(), []);
+    assert.ok((await why(swarm, "web")).tasks.some(({ text }) => text === "Was last seen on n1, whose Docker Engine is unavailable"));
+
+    await report(swarm, "n1", {});
+    await swarm.run(2_000);
+    assert.deepEqual([routed(), wantedTasks(swarm, id).map((task) => task.id)], [taskIds, taskIds]);
+  });
+
+  it("does not evict tasks for engine labels that a restarted agent cannot read yet", async () => {
+    await using swarm = await createSwarm(["n1"]);
+    await report(swarm, "n1", { Engine: { EngineVersion: "20.10.24", Labels: { disk: "ssd" } } });
+    const id = await createService(swarm, { ...CONTAINER, Placement: { Constraints: ["engine.labels.disk==ssd"] } });
+    await swarm.run(1_000);
+    await report(swarm, "n1", { ...ENGINE_DOWN, Engine: { EngineVersion: "" } });
+    await swarm.run(1_000);
+    assert.deepEqual([swarm.running(id), swarm.tasks(id).length], [["1@n1"], 1]);
+  });
+});

@@ -1,0 +1,40 @@
+import type { ServiceRow, TaskRow } from "../../../../src/model/index.ts";
+import type { SwarmView } from "../../../../src/server/state/index.ts";
+import type { FakeNode } from "../support/fake-node.ts";
+
+/** Checks invariants of slots against the containers that really run, not against the store. */
+export class SlotInvariants {
+  /** For each slot with a volume, the node that has its data. */
+  readonly #dataNodes = new Map<string, string>();
+  /** Tasks whose node was down at some time. Failover may overlap them unless they have data. */
+  readonly #failedOver = new Set<string>();
+
+  /** Returns the first violated invariant, or `undefined`. */
+  check(view: SwarmView, nodes: Iterable<FakeNode>): string | undefined {
+    const occupants = new Map<string, string>();
+    for (const [id, task] of view.tasks.entries()) if (view.nodes.get(task.nodeId)?.status.state === "down") this.#failedOver.add(id);
+    for (const taskId of [...nodes].flatMap((node) => node.running)) {
+      const task = view.tasks.get(taskId);
+      const service = view.services.get(task?.serviceId ?? "");
+      if (task === undefined || service === undefined) continue;
+      const slot = `${service.id}.${task.slot || task.nodeId}`;
+      const name = `${service.spec.Name}.${task.slot || task.nodeId}`;
+      if (hasVolume(task)) {
+        const dataNode = this.#dataNodes.get(slot) ?? task.nodeId;
+        if (dataNode !== task.nodeId) return `${name} runs on ${task.nodeId}, but its data is on ${dataNode}`;
+        this.#dataNodes.set(slot, dataNode);
+      } else if (task.slot !== 0 && this.#failedOver.has(taskId)) continue;
+      if (isStopFirst(service) && occupants.has(slot)) return `${name} runs twice: tasks ${occupants.get(slot)} and ${taskId}`;
+      occupants.set(slot, taskId);
+    }
+    return undefined;
+  }
+}
+
+function hasVolume({ spec }: TaskRow): boolean {
+  return spec.ContainerSpec?.Mounts?.some(({ Type }) => Type === "volume") === true;
+}
+
+function isStopFirst({ spec }: ServiceRow): boolean {
+  return spec.UpdateConfig?.Order !== "start-first";
+}

@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { changesBetween } from "../../../src/orchestrator/index.ts";
+import { withoutTimes } from "../../../src/orchestrator/plan/index.ts";
+import { FakeSwarm } from "./support/fake-swarm.ts";
+
+it("A node that leaves is down once, and what it reports of itself is no event", async () => {
+  await using swarm = new FakeSwarm();
+  swarm.addNode("n1");
+  const told: unknown[] = [];
+  const status = (state: "ready" | "disconnected" | "down", message: string): void => {
+    const before = swarm.view;
+    const row = before.nodes.get("n1");
+    assert.ok(row !== undefined);
+    swarm.write([{ table: "nodes", seen: undefined, put: { ...withoutTimes(row), status: { state, message, address: "" } } }]);
+    told.push(...changesBetween(before, swarm.view).map(({ action, attributes }) => ({ action, ...attributes })));
+  };
+  status("ready", "");
+  status("ready", "another word");
+  status("disconnected", "leaves");
+  status("down", "has left");
+  assert.deepEqual(told, [
+    { action: "update", name: "n1", "state.new": "ready", "state.old": "unknown" },
+    { action: "update", name: "n1", "state.new": "down", "state.old": "ready" },
+  ]);
+  const before = swarm.view;
+  swarm.setNode("n1", { Labels: { rack: "1" } });
+  assert.deepEqual(
+    changesBetween(before, swarm.view).map(({ attributes }) => attributes),
+    [{ name: "n1" }],
+  );
+});

@@ -1,0 +1,244 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { ContainerSpec, ServiceSpec, TaskRow, TaskSpec } from "../../../src/model/index.ts";
+import { CANARY_LABEL, promoteService, SCHEDULE_LABEL, TIME_ZONE_LABEL } from "../../../src/orchestrator/plan/index.ts";
+import { classifyChange } from "../../../src/orchestrator/plan/spec-changes.ts";
+import { FakeSwarm } from "./support/fake-swarm.ts";
+
+const SECOND = 1e9;
+const UPDATE = { Parallelism: 1, MaxFailureRatio: 0, Order: "stop-first", Monitor: SECOND } as const;
+const MOUNTS = ["/a", "/b"].map((Target) => ({ Type: "tmpfs", Target }));
+const PORT = { Protocol: "tcp", TargetPort: 80, PublishedPort: 8080, PublishMode: "ingress" } as const;
+const FILE = { Name: "f", UID: "0", GID: "0", Mode: 0o444 };
+const BASE: ServiceSpec = {
+  Name: "app",
+  Labels: {},
+  Mode: { Replicated: { Replicas: 3 } },
+  TaskTemplate: { ForceUpdate: 0, ContainerSpec: { Image: "app:1", Mounts: MOUNTS }, RestartPolicy: { Delay: 0 } },
+  EndpointSpec: { Mode: "vip", Ports: [PORT] },
+  UpdateConfig: UPDATE,
+};
+
+type Edit = (spec: ServiceSpec) => ServiceSpec;
+const withTask = (spec: ServiceSpec, fields: Partial<TaskSpec>): ServiceSpec => ({ ...spec, TaskTemplate: { ...spec.TaskTemplate, ...fields } });
+const withContainer = (spec: ServiceSpec, fields: ContainerSpec): ServiceSpec =>
+  withTask(spec, { ContainerSpec: { ...spec.TaskTemplate.ContainerSpec, ...fields } });
+const withLabel = (spec: ServiceSpec, name: string, value: string): ServiceSpec => ({ ...spec, Labels: { ...spec.Labels, [name]: value } });
+
+/** The types make the compiler demand a decision for every field that is added to a spec. */
+const CONTAINER_WORKLOAD: Required<Omit<ContainerSpec, "PullOptions">> = {
+  Image: "app:2",
+  Labels: { a: "" },
+  Command: ["a"],
+  Args: [""],
+  Hostname: "a",
+  Env: ["A=1"],
+  Dir: "/a",
+  User: "a",
+  Groups: ["a"],
+  Privileges: { SELinuxContext: { Disable: true } },
+  Init: true,
+  StopSignal: "INT",
+  TTY: true,
+  OpenStdin: true,
+  ReadOnly: true,
+  Mounts: [],
+  StopGracePeriod: 0,
+  Healthcheck: { Test: ["NONE"] },
+  Hosts: ["10.0.0.1 a"],
+  DNSConfig: { Search: ["a"] },
+  Secrets: [{ SecretID: "a", SecretName: "a", File: FILE }],
+  Configs: [{ ConfigID: "a", ConfigName: "a", File: FILE }],
+  Isolation: "process",
+  Sysctls: { a: "1" },
+  CapabilityAdd: ["CAP_KILL"],
+  CapabilityDrop: ["CAP_KILL"],
+  Ulimits: [{ Name: "nofile", Soft: 1, Hard: 1 }],
+};
+const TASK_WORKLOAD: Required<Omit<TaskSpec, "ContainerSpec" | "Placement">> = {
+  NetworkAttachmentSpec: { ContainerID: "a" },
+  Resources: { Limits: { Pids: 1 } },
+  RestartPolicy: { Condition: "none" },
+  Networks: [{ Target: "a" }],
+  LogDriver: { Name: "none" },
+  ForceUpdate: 1,
+  Runtime: "plugin",
+};
+/** Changes of `Name` and of the legacy `Networks` alone are refused by the API. */
+const HARMLESS: Record<Exclude<keyof ServiceSpec, "Name" | "Networks">, Readonly<Record<string, Edit>>> = {
+  Labels: { "a label": (spec) => withLabel(spec, "team", "a") },
+  Mode: {
+    "the concurrency of a job, or nothing": (spec) => {
+      const { ReplicatedJob } = spec.Mode;
+      return ReplicatedJob === undefined ? spec : { ...spec, Mode: { ReplicatedJob: { ...ReplicatedJob, MaxConcurrent: 2 } } };
+    },
+  },
+  UpdateConfig: { "the update settings": (spec) => ({ ...spec, UpdateConfig: { ...UPDATE, ...spec.UpdateConfig, Delay: 1 } }) },
+  RollbackConfig: { "the rollback settings": (spec) => ({ ...spec, RollbackConfig: { ...UPDATE, Parallelism: 2 } }) },
+  EndpointSpec: { "the number of an ingress port": (spec) => ({ ...spec, EndpointSpec: { Mode: "vip", Ports: [{ ...PORT, PublishedPort: 9090 }] } }) },
+  TaskTemplate: {
+    "empty fields": (spec) => withTask(withContainer(spec, { DNSConfig: {}, Env: [] }), { Resources: { Limits: {} }, Placement: {} }),
+    "the order of mounts": (spec) => withContainer(spec, { Mounts: MOUNTS.toReversed() }),
+    "registry credentials": (spec) => withContainer(spec, { PullOptions: { RegistryAuth: "new" } }),
+    "a constraint that every node meets": (spec) => withTask(spec, { Placement: { Constraints: ["node.role==worker"] } }),
+  },
+};
+
+const imageOf = ({ spec }: TaskRow): string => spec.ContainerSpec?.Image ?? "";
+const idsOf = (swarm: FakeSwarm): readonly string[] => swarm.tasks("app").map(({ id }) => id);
+const edit = (swarm: FakeSwarm, change: Edit): void => swarm.setService("app", change(swarm.service("app").spec));
+const deploy = (swarm: FakeSwarm, Image: string): void => edit(swarm, (spec) => withContainer(spec, { Image }));
+
+/** Starts `app`. Jobs complete at once, and images whose name starts with `bad` crash. */
+async function start(spec: Partial<ServiceSpec> = {}): Promise<FakeSwarm> {
+  const ends = (task: TaskRow, ranMs: number) => {
+    if (imageOf(task).startsWith("bad")) return ranMs >= 500 ? "failed" : undefined;
+    return task.jobIteration === undefined ? undefined : "complete";
+  };
+  const swarm = new FakeSwarm({ behaviour: { ends } });
+  swarm.addNode("n1");
+  swarm.addService("app", { ...BASE, ...spec });
+  await swarm.run(1_500);
+  return swarm;
+}
+
+describe("the workload of a service", () => {
+  it("changes with every field that reaches the container", () => {
+    for (const [name, value] of Object.entries(CONTAINER_WORKLOAD))
+      assert.equal(classifyChange(BASE, withContainer(BASE, { [name]: value })), "workload", name);
+    for (const [name, value] of Object.entries(TASK_WORKLOAD)) assert.equal(classifyChange(BASE, withTask(BASE, { [name]: value })), "workload", name);
+    for (const port of [{ TargetPort: 81 }, { Protocol: "udp" }, { PublishMode: "host" }] as const) {
+      assert.equal(classifyChange(BASE, { ...BASE, EndpointSpec: { Ports: [{ ...PORT, ...port }] } }), "workload");
+    }
+  });
+});
+
+for (const [name, change] of Object.values(HARMLESS).flatMap((edits) => Object.entries(edits))) {
+  describe(`an edit of ${name}`, () => {
+    it("does not run a job again", async () => {
+      await using swarm = await start({ Mode: { ReplicatedJob: {} } });
+      const ids = idsOf(swarm);
+      edit(swarm, change);
+      await swarm.run(300);
+      assert.deepEqual([swarm.service("app").job?.iteration, idsOf(swarm)], [0, ids]);
+    });
+
+    it("neither resumes a canary update nor pauses a promoted one", async () => {
+      await using swarm = await start({ Labels: { [CANARY_LABEL]: "1" } });
+      deploy(swarm, "app:2");
+      await swarm.run(2_000);
+      const [ids, { updateStatus }] = [idsOf(swarm), swarm.service("app")];
+      assert.equal(updateStatus?.awaitsPromotion, true);
+      edit(swarm, change);
+      await swarm.run(500);
+      assert.deepEqual([swarm.service("app").updateStatus, idsOf(swarm)], [updateStatus, ids]);
+      swarm.putService(promoteService(swarm.service("app"), swarm.clock.wall()));
+      edit(swarm, (spec) => withLabel(withTask(spec, { Placement: { MaxReplicas: 9 } }), "again", ""));
+      await swarm.run(3_000);
+      assert.equal(swarm.service("app").updateStatus?.state, "completed");
+    });
+  });
+}
+
+describe("a paused canary update", () => {
+  it("resumes when the canary label is removed", async () => {
+    await using swarm = await start({ Labels: { [CANARY_LABEL]: "1" } });
+    deploy(swarm, "app:2");
+    await swarm.run(2_000);
+    swarm.setService("app", { Labels: {} });
+    await swarm.run(3_000);
+    assert.deepEqual(swarm.images("app"), ["app:2", "app:2", "app:2"]);
+  });
+});
+
+describe("a scheduled job", () => {
+  const edits: Readonly<Record<string, Edit>> = {
+    "a new label": (spec) => withLabel(spec, "team", "a"),
+    "a new image": (spec) => withContainer(spec, { Image: "app:2" }),
+    "more completions": (spec) => ({ ...spec, Mode: { ReplicatedJob: { TotalCompletions: 3 } } }),
+    "a schedule that would have been due earlier": (spec) => withLabel(spec, SCHEDULE_LABEL, "3 * * * * *"),
+    "a new time zone": (spec) => withLabel(spec, TIME_ZONE_LABEL, "Asia/Kolkata"),
+    "the removal of its schedule": (spec) => ({ ...spec, Labels: {} }),
+  };
+  for (const [name, change] of Object.entries(edits)) {
+    for (const hasRun of [false, true]) {
+      it(`is not started by ${name} ${hasRun ? "after" : "before"} its first run`, async () => {
+        await using swarm = await start({ Mode: { ReplicatedJob: {} }, Labels: { [SCHEDULE_LABEL]: "0 3 * * *" } });
+        if (hasRun) edit(swarm, (spec) => withTask(spec, { ForceUpdate: 1 }));
+        await swarm.run(2_500);
+        const ids = idsOf(swarm);
+        assert.equal(ids.length, hasRun ? 1 : 0);
+        edit(swarm, change);
+        await swarm.run(300);
+        swarm.rollBack("app");
+        await swarm.run(300);
+        assert.deepEqual(idsOf(swarm), ids);
+      });
+    }
+  }
+
+  it("does not run on a node that joins between two runs", async () => {
+    await using swarm = await start({ Mode: { GlobalJob: {} }, Labels: { [SCHEDULE_LABEL]: "1 * * * * *" } });
+    await swarm.run(500);
+    swarm.addNode("n2");
+    await swarm.run(500);
+    assert.equal(swarm.tasks("app").length, 1);
+  });
+});
+
+describe("a job without a schedule", () => {
+  it("runs again with a new image", async () => {
+    await using swarm = await start({ Mode: { ReplicatedJob: {} } });
+    deploy(swarm, "app:2");
+    await swarm.run(500);
+    assert.deepEqual(swarm.tasks("app").map(imageOf).sort(), ["app:1", "app:2"]);
+  });
+
+  it("completes its run when an impossible constraint is removed", async () => {
+    await using swarm = await start({ ...withTask(BASE, { Placement: { Constraints: ["node.id==none"] } }), Mode: { ReplicatedJob: {} } });
+    edit(swarm, (spec) => withTask(spec, { Placement: {} }));
+    await swarm.run(500);
+    assert.deepEqual(
+      swarm.tasks("app").map(({ jobIteration, status }) => [jobIteration, status.state]),
+      [[0, "complete"]],
+    );
+  });
+});
+
+describe("rollback", () => {
+  const GOOD = ["app:2", "app:2", "app:2"];
+  const interruptions: Readonly<Record<string, (swarm: FakeSwarm) => Promise<void> | void>> = {
+    "a second bad version": (swarm) => deploy(swarm, "bad:2"),
+    "a label edit": (swarm) => edit(swarm, (spec) => withLabel(spec, "team", "a")),
+    "a scaling request": (swarm) => swarm.setService("app", { Mode: { Replicated: { Replicas: 3 } } }),
+    "more bad versions than the history holds": (swarm) => {
+      for (let number = 2; number < 15; number++) deploy(swarm, `bad:${number}`);
+    },
+  };
+  for (const [name, interrupt] of Object.entries(interruptions)) {
+    for (const FailureAction of ["rollback", "pause"] as const) {
+      it(`returns ${FailureAction === "pause" ? "manually" : "automatically"} to the last healthy version after ${name}`, async () => {
+        await using swarm = await start({ UpdateConfig: { ...UPDATE, FailureAction }, RollbackConfig: UPDATE });
+        deploy(swarm, "app:2");
+        await swarm.run(3_000);
+        deploy(swarm, "bad:1");
+        await swarm.run(400);
+        await interrupt(swarm);
+        await swarm.run(2_000);
+        if (FailureAction === "pause") swarm.rollBack("app");
+        await swarm.run(2_500);
+        assert.deepEqual([swarm.images("app"), swarm.service("app").updateStatus?.state], [GOOD, "rollback_completed"]);
+        assert(swarm.service("app").versions.length <= 10);
+      });
+    }
+  }
+
+  it("skips a version whose update completed despite failures", async () => {
+    await using swarm = await start({ UpdateConfig: { ...UPDATE, FailureAction: "continue", Parallelism: 0 } });
+    deploy(swarm, "bad:1");
+    await swarm.run(4_000);
+    deploy(swarm, "bad:2");
+    swarm.rollBack("app");
+    assert.equal(swarm.service("app").spec.TaskTemplate.ContainerSpec?.Image, "app:1");
+  });
+});

@@ -1,0 +1,20 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { parseConstraint } from "../../../../src/orchestrator/plan/index.ts";
+
+describe("parseConstraint", () => {
+  const cases: readonly [string, unknown][] = [
+    ["node.role==manager", { key: "node.role", equal: true, value: "manager" }],
+    ["node.labels.disk !=  hdd ", { key: "node.labels.disk", equal: false, value: "hdd" }],
+    ["node.labels.x==a b*", { key: "node.labels.x", equal: true, value: "a b*" }],
+    ["node.role = manager", { fault: "constraint expected one operator from ==, !=" }],
+    ["==a", { fault: "key '' is invalid" }],
+    ["a==b", { fault: "key 'a' is invalid" }],
+    ["node.labels.a/b==c", { fault: "key 'node.labels.a/b' is invalid" }],
+    ["node.labels.a==b@c", { fault: "value 'b@c' is invalid" }],
+    ["node.labels.a==", { fault: "value '' is invalid" }],
+    // the first operator of the list counts, not the first in the text
+    ["node.a!=b==c", { fault: "key 'node.a!=b' is invalid" }],
+  ];
+  for (const [text, expected] of cases) it(`reads ${JSON.stringify(text)}`, () => assert.deepEqual(parseConstraint(text), expected));
+});

@@ -1,0 +1,33 @@
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { Scope } from "../../../src/lib/util/scope.ts";
+import { createOrchestrator } from "../../../src/orchestrator/orchestrator.ts";
+import { FakeSwarm } from "./support/fake-swarm.ts";
+
+it("A leader takes reports of nodes once it has applied what was written before, and no longer than it leads", async () => {
+  await using swarm = new FakeSwarm();
+  swarm.addCluster();
+  swarm.addNode("n1");
+  const orchestrator = createOrchestrator(swarm.context);
+  const report = { nodeId: "n1", description: undefined, statuses: [] };
+  await assert.rejects(orchestrator.report(report), { code: "not-leader" });
+  const term = new Scope();
+  await orchestrator.start(term);
+  assert.deepEqual(await orchestrator.report(report), { known: true });
+  await term[Symbol.asyncDispose]();
+  await assert.rejects(orchestrator.report(report), { code: "not-leader" });
+});
+
+it("A request that comes before the cluster has its first networks is asked again, not refused", async () => {
+  await using swarm = new FakeSwarm();
+  const orchestrator = createOrchestrator(swarm.context);
+  await using term = new Scope();
+  const started = orchestrator.start(term);
+  const ports = [{ Protocol: "tcp", TargetPort: 80, PublishedPort: 8080, PublishMode: "ingress" }];
+  const body = { Name: "web", TaskTemplate: { ContainerSpec: { Image: "nginx" } }, EndpointSpec: { Ports: ports } };
+  const create = { method: "POST", path: "/services/create", query: "", version: "1.41", body, node: "", registryAuth: "" };
+  await assert.rejects(orchestrator.request(create), { code: "not-leader" });
+  await assert.rejects(orchestrator.request({ ...create, method: "GET", path: "/services", body: undefined }), { code: "not-leader" });
+  await started;
+  assert.equal((await orchestrator.request(create)).status, 201);
+});

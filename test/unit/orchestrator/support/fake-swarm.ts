@@ -1,0 +1,268 @@
+import type { Platform } from "../../../../src/lib/platform/index.ts";
+import { asNodeId } from "../../../../src/lib/util/ids.ts";
+import { Scope } from "../../../../src/lib/util/scope.ts";
+import type { NodeRow, ServiceRow, ServiceSpec, SwarmChange, SwarmWritten, TaskRow } from "../../../../src/model/index.ts";
+import { Controllers } from "../../../../src/orchestrator/controllers.ts";
+import { type RevisionContext, reviseService, rollBackService, withoutTimes } from "../../../../src/orchestrator/plan/index.ts";
+import { Reports } from "../../../../src/orchestrator/reports.ts";
+import type { OrchestratorContext } from "../../../../src/server/index.ts";
+import { encodeCommand, StateStore, type SwarmView, WatchSet } from "../../../../src/server/state/index.ts";
+import { HandClock } from "../../../support/hand-clock.ts";
+import { type Behaviour, FakeNode } from "./fake-node.ts";
+
+type Member = ReturnType<OrchestratorContext["members"]>[number];
+
+const STEP_MS = 50;
+const CALM: Behaviour = { startMs: 200, stopMs: 100, prepares: () => true, starts: () => true, ends: () => undefined };
+
+export interface FakeSwarmOptions {
+  readonly seed?: number;
+  readonly behaviour?: Partial<Behaviour>;
+  /** Plants a fault: what is written in place of what was decided. */
+  readonly tamper?: (changes: readonly SwarmChange[]) => readonly SwarmChange[];
+}
+
+/** The controllers on a store in memory, with nodes that only pretend, on a clock that the test turns. */
+export class FakeSwarm implements AsyncDisposable {
+  readonly store = new StateStore({ pause: async () => undefined });
+  readonly clock = new HandClock();
+  readonly nodes = new Map<string, FakeNode>();
+  /** Agents that the leader does not hear, though gossip knows nothing of it yet. */
+  readonly silent = new Set<string>();
+  readonly #members = new Map<string, Member>();
+  readonly #listeners = new Set<() => void>();
+  readonly #random: { int(below: number): number };
+  /** What the leader's parts are given. */
+  readonly context: OrchestratorContext;
+  /** Those of the present leader. */
+  controllers!: Controllers;
+  readonly #reports: Reports;
+  #behaviour: Behaviour;
+  readonly #tamper: (changes: readonly SwarmChange[]) => readonly SwarmChange[];
+  #index = 0;
+  #term: Scope | undefined;
+
+  constructor({ seed = 1, behaviour = {}, tamper = (changes) => changes }: FakeSwarmOptions = {}) {
+    this.#random = seeded(seed);
+    this.#behaviour = { ...CALM, ...behaviour };
+    this.#tamper = tamper;
+    this.context = this.#makeContext();
+    this.#reports = new Reports(this.context);
+    this.lead();
+  }
+
+  get view(): SwarmView {
+    return this.store.swarm.view();
+  }
+
+  /** A new leader begins; the one before ends. */
+  lead(): void {
+    void this.#term?.[Symbol.asyncDispose]();
+    this.#term = new Scope((_name, error) => {
+      throw error;
+    });
+    this.controllers = new Controllers(this.context);
+    this.controllers.start(this.#term);
+  }
+
+  /** What the first leader writes: networks get their subnets of it. */
+  addCluster(orchestration: { readonly TaskHistoryRetentionLimit?: number } = {}, defaultAddressPools: readonly string[] = ["10.0.0.0/8"]): void {
+    const spec = {
+      Name: "default",
+      Labels: {},
+      Orchestration: { TaskHistoryRetentionLimit: 5, ...orchestration },
+      Raft: { SnapshotInterval: 10_000, KeepOldSnapshots: 0, LogEntriesForSlowFollowers: 500, ElectionTick: 10, HeartbeatTick: 1 },
+      Dispatcher: { HeartbeatPeriod: 5_000_000_000 },
+      CAConfig: { NodeCertExpiry: 7_776_000_000_000_000 },
+      TaskDefaults: {},
+      EncryptionConfig: { AutoLockManagers: false },
+    };
+    const secrets = { joinSecrets: { worker: "worker-secret", manager: "manager-secret" }, authority: { certificate: "", key: "" }, unlockKey: "" };
+    const pools = { defaultAddressPools, subnetSize: 24, dataPathPort: 4789 };
+    this.write([{ table: "clusters", seen: 0, put: { id: "cluster", spec, ...secrets, ...pools } }]);
+  }
+
+  addNode(name: string, more: Partial<Omit<NodeRow, "id">> = {}): FakeNode {
+    const node = new FakeNode(name, this.#behaviour);
+    this.nodes.set(name, node);
+    this.sight(name, "alive");
+    const description = {
+      Hostname: name,
+      Platform: { Architecture: "x86_64", OS: "linux" },
+      Resources: { NanoCPUs: 4e9, MemoryBytes: 8 * 2 ** 30 },
+      Engine: { EngineVersion: "20.10.24" },
+    };
+    const spec = { Labels: {}, Role: "worker", Availability: "active" } as const;
+    const status = { state: "unknown", message: "", address: "" } as const;
+    this.write([{ table: "nodes", seen: 0, put: { id: name, spec, agentName: name, agentId: name, description, status, ...more } }]);
+    return node;
+  }
+
+  /** What gossip says of a node's agent. */
+  sight(name: string, status: Member["status"], more: Partial<Member> = {}): void {
+    const about = { address: "10.0.0.1:8301", server: false, voter: false, failedForMs: 0, version: "", expect: 0, bootstrap: false };
+    this.#members.set(name, { id: asNodeId(name), name, status, ...about, ...more });
+    for (const listener of this.#listeners) listener();
+  }
+
+  setNode(name: string, spec: Partial<NodeRow["spec"]>): void {
+    const node = this.view.nodes.get(name);
+    if (node === undefined) throw new Error(`no node ${name}`);
+    this.write([{ table: "nodes", seen: undefined, put: { ...withoutTimes(node), spec: { ...node.spec, ...spec } } }]);
+  }
+
+  addService(name: string, spec: Partial<ServiceSpec> = {}): void {
+    const whole: ServiceSpec = { Name: name, Labels: {}, TaskTemplate: { ForceUpdate: 0 }, Mode: { Replicated: { Replicas: 1 } }, ...spec };
+    const isJob = whole.Mode.ReplicatedJob !== undefined || whole.Mode.GlobalJob !== undefined;
+    const allocated = {
+      endpoint: { spec: {}, ports: [], virtualIps: [] },
+      updateStatus: undefined,
+      job: isJob ? { iteration: 0, startedAt: this.clock.wall() } : undefined,
+      versions: [],
+    };
+    this.write([
+      { table: "services", seen: 0, put: { id: name, spec: whole, specIndex: 1, previousSpec: undefined, previousSpecIndex: undefined, ...allocated } },
+    ]);
+  }
+
+  /** As the API does it. */
+  setService(name: string, spec: Partial<ServiceSpec>): void {
+    const before = this.service(name);
+    this.putService(reviseService(before, { ...before.spec, ...spec }, this.#revision(name)));
+  }
+
+  /** Rolls a service back as the API does. Throws if there is no such version. */
+  rollBack(name: string, version?: number): void {
+    const row = rollBackService(this.service(name), this.#revision(name), version);
+    if (row === undefined) throw new Error(`service ${name} has no such version`);
+    this.putService(row);
+  }
+
+  #revision(name: string): RevisionContext {
+    return { at: this.clock.wall(), listTasks: () => this.tasks(name) };
+  }
+
+  /** Gives all tasks of a service another image, such as `web:2`. */
+  setImage(name: string, image: string): void {
+    const { TaskTemplate } = this.service(name).spec;
+    this.setService(name, { TaskTemplate: { ...TaskTemplate, ContainerSpec: { ...TaskTemplate.ContainerSpec, Image: image } } });
+  }
+
+  putService(row: ServiceRow): void {
+    this.write([{ table: "services", seen: undefined, put: withoutTimes(row) }]);
+  }
+
+  removeService(name: string): void {
+    this.write([{ table: "services", seen: undefined, delete: name }]);
+  }
+
+  service(name: string): ServiceRow {
+    const row = this.view.services.get(name);
+    if (row === undefined) throw new Error(`no service ${name}`);
+    return row;
+  }
+
+  tasks(service: string): readonly TaskRow[] {
+    return this.view.tasksOfService(service);
+  }
+
+  /** Images of those that run and are to run, sorted. */
+  images(service: string): readonly string[] {
+    return this.#running(service)
+      .map(({ spec }) => spec.ContainerSpec?.Image ?? "")
+      .sort();
+  }
+
+  /** `slot@node` of those that run and are to run, sorted. */
+  running(service: string): readonly string[] {
+    return this.#running(service)
+      .map(({ slot, nodeId }) => `${slot}@${nodeId}`)
+      .sort();
+  }
+
+  #running(service: string): readonly TaskRow[] {
+    return this.tasks(service).filter(({ id, nodeId, desiredState }) => desiredState === "running" && this.nodes.get(nodeId)?.running.includes(id) === true);
+  }
+
+  write(changes: readonly SwarmChange[], whole = false): SwarmWritten {
+    return this.#apply(encodeCommand({ type: "swarm.write", body: { changes, whole, at: this.clock.wall() } }));
+  }
+
+  #apply(command: Uint8Array): SwarmWritten {
+    this.#index += 1;
+    const result = this.store.apply(this.#index, command);
+    this.store.applied(this.#index);
+    return (result as { readonly value: SwarmWritten }).value;
+  }
+
+  /** Lets so much time pass. */
+  async run(ms: number, each?: () => void): Promise<void> {
+    for (const end = this.clock.wall() + ms; this.clock.wall() < end; ) {
+      this.clock.turn(this.clock.wall() + STEP_MS);
+      await settle();
+      for (const node of this.nodes.values()) await this.#stepNode(node);
+      await settle();
+      each?.();
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#term?.[Symbol.asyncDispose]();
+  }
+
+  async #stepNode(node: FakeNode): Promise<void> {
+    if (!node.alive || !node.connected) return;
+    const report = node.step(this.store.swarm.assignments(node.id).value.tasks, this.clock.wall());
+    if (report !== undefined) await this.#reports.take(report);
+  }
+
+  #makeContext(): OrchestratorContext {
+    const quiet = (): void => undefined;
+    const logger = { named: () => logger, trace: quiet, debug: quiet, info: quiet, warn: quiet, error: quiet };
+    const random = {
+      int: (below: number) => this.#random.int(below),
+      bytes: (count: number) => Uint8Array.from({ length: count }, () => this.#random.int(256)),
+    };
+    return {
+      // The controllers use the clock and chance alone.
+      platform: { clock: this.clock, random } as unknown as Platform,
+      logger,
+      datacenter: "dc1",
+      agentId: "leader",
+      view: () => this.view,
+      onceChanged: (changed) => {
+        const watch = new WatchSet();
+        this.store.swarm.watch(watch, "clusters", "nodes", "services", "tasks", "networks", "secrets", "configs");
+        return watch.wait(changed);
+      },
+      write: async (changes, { whole }) => this.write(this.#tamper(changes), whole),
+      report: async (reports) => this.#apply(encodeCommand({ type: "swarm.report", body: { reports, at: this.clock.wall() } })),
+      members: () => [...this.#members.values()],
+      onMembersChanged: (listener) => {
+        this.#listeners.add(listener);
+        return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
+      },
+      silentServers: () => this.silent,
+      removeServer: async () => undefined,
+      leader: () => "leader",
+    };
+  }
+}
+
+/** Until nothing waits for the loop any more: everything here is done in memory, so a few turns are enough. */
+async function settle(): Promise<void> {
+  for (let turn = 0; turn < 3; turn++) await new Promise((resolve) => setImmediate(resolve));
+}
+
+export function seeded(seed: number): { int(below: number): number } {
+  let state = seed;
+  return {
+    int: (below) => {
+      // Mulberry32: small, and good enough for scenarios.
+      state = (state + 0x6d2b79f5) | 0;
+      let mixed = Math.imul(state ^ (state >>> 15), 1 | state);
+      mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed;
+      return ((mixed ^ (mixed >>> 14)) >>> 0) % below;
+    },
+  };
+}

@@ -1,0 +1,246 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
+import { type AclRows, type ChangeOf, MANAGEMENT_POLICY_ID, type RequestOf } from "../../../../src/model/index.ts";
+import { Access } from "../../../../src/server/access/access.ts";
+import type { AccessSettings } from "../../../../src/server/access/tokens.ts";
+import { lostNodeTokens } from "../../../../src/server/endpoints/node-tokens.ts";
+import { type Bodies, type CommandType, encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
+import { READ, WRITE } from "../cluster.ts";
+
+const key = utf8ToByteString;
+const GRANTS = { policies: [], serviceIdentities: [], nodeIdentities: [] };
+const TOKEN = { ...GRANTS, description: "", roles: [], local: false, authMethod: "", expiresAt: undefined, legacyType: "", legacyRules: "" } as const;
+const REGISTRATION = {
+  node: { id: "", node: "n1", address: "10.0.0.1", datacenter: "dc1", taggedAddresses: undefined, meta: undefined },
+  skipNodeUpdate: false,
+};
+const SERVICE = { node: "n1", id: "web", kind: "", service: "web", tags: [], address: "", taggedAddresses: undefined, meta: undefined, port: 80 };
+
+class Fixture {
+  readonly state = new StateStore({ pause: async () => undefined });
+  now = 1000;
+  readonly access: Access;
+
+  constructor(settings: Partial<AccessSettings> = {}) {
+    this.access = new Access({
+      state: this.state,
+      settings: { enabled: true, defaultPolicy: "deny", needsKeyList: false, datacenter: "dc1", ...settings },
+      wall: () => this.now,
+    });
+  }
+
+  apply<T extends CommandType>(type: T, body: Bodies[T]): void {
+    this.state.apply(this.state.lastIndex + 1, encodeCommand({ type, body }));
+  }
+
+  acl(...changes: readonly ChangeOf<AclRows>[]): void {
+    this.apply("acl.write", { changes, whole: true, at: 0 });
+  }
+
+  policy(id: string, rules: string, datacenters: readonly string[] = []): void {
+    this.acl({ table: "aclPolicies", seen: undefined, put: { id, name: id, description: "", rules, datacenters } });
+  }
+
+  token(secretId: string, more: Partial<AclRows["aclTokens"]>): void {
+    this.acl({ table: "aclTokens", seen: undefined, put: { ...TOKEN, ...more, id: `accessor of ${secretId}`, secretId } });
+  }
+
+  get(name: string, token: string): string | undefined {
+    const request: RequestOf<"KV.Get"> = { key: key(name), options: { ...READ, token } };
+    return this.access.guard("KV.Get", request, (watch) => this.state.kv.get(request.key, watch))().value?.value;
+  }
+
+  put(name: string, token: string): Promise<boolean> {
+    const write = { verb: "set", key: key(name), value: Buffer.from("x"), flags: 0n } as const;
+    return this.access.call("KV.Apply", { write, options: { ...WRITE, token } }, () => true);
+  }
+}
+
+const denied = { code: "permission-denied", message: "Permission denied" };
+const unknown = { code: "permission-denied", message: "ACL not found" };
+
+describe("access control of a server", () => {
+  it("shows join tokens and the unlock key to those alone who may change the swarm", async () => {
+    const to = new Fixture();
+    for (const access of ["read", "write"]) {
+      to.policy(access, `operator = "${access}"`);
+      to.token(access, { policies: [{ id: access }] });
+    }
+    const body = { ID: "s", JoinTokens: { Worker: "SWMTKN-w", Manager: "SWMTKN-m" } };
+    const ask = (path: string, token: string) => {
+      const request = { method: "GET", path, query: "", version: "1.41", body: undefined, node: "", registryAuth: "" };
+      return to.access.call("Swarm.Request", { request, options: { ...WRITE, token } }, () => ({ status: 200, body }));
+    };
+    assert.deepEqual(await ask("/swarm", "write"), { status: 200, body });
+    assert.deepEqual(await ask("/swarm", "read"), { status: 200, body: { ID: "s", JoinTokens: { Worker: "<hidden>", Manager: "<hidden>" } } });
+    await ask("/swarm/unlockkey", "write");
+    await assert.rejects(ask("/swarm/unlockkey", "read"), denied);
+  });
+
+  describe("and programs on hosts", () => {
+    const to = new Fixture();
+    to.policy("no-host", 'operator = "write" event_prefix "" { policy = "write" } host = "deny"');
+    to.policy("older", 'operator = "write" event_prefix "" { policy = "write" }');
+    for (const name of ["no-host", "older"]) to.token(name, { policies: [{ id: name }] });
+    const refused = { ...denied, detail: "host: write, token accessor of no-host" };
+
+    it("requires the host rule unless the token's policies predate it", () => {
+      assert.throws(() => to.access.checkHost("no-host"), refused);
+      to.access.checkHost("older");
+    });
+
+    it("hides the manager join token from a token that is denied the host rule", async () => {
+      const request = { method: "GET", path: "/swarm", query: "", version: "1.41", body: undefined, node: "", registryAuth: "" };
+      const body = { JoinTokens: { Worker: "w", Manager: "m" } };
+      const shown = await to.access.call("Swarm.Request", { request, options: { ...WRITE, token: "no-host" } }, () => ({ status: 200, body }));
+      assert.deepEqual(shown.body, { JoinTokens: { Worker: "w", Manager: "<hidden>" } });
+    });
+
+    it("asks it of remote execution, not of other events", async () => {
+      const fire = (name: string, token: string) =>
+        to.access.call("Event.Fire", { name: `consul:event:${name}`, payload: Buffer.from(""), options: { ...WRITE, token } }, () => undefined);
+      await fire("deploy", "no-host");
+      await fire("_rexec", "older");
+      await assert.rejects(fire("_rexec", "no-host"), refused);
+    });
+
+    it("lets the built-in policy do everything where hosts need a rule", async () => {
+      const strict = new Fixture({ needsHost: true });
+      strict.policy(MANAGEMENT_POLICY_ID, 'operator = "write"');
+      strict.policy("older", 'operator = "write"');
+      strict.token("all", { policies: [{ id: MANAGEMENT_POLICY_ID }] });
+      strict.token("older", { policies: [{ id: "older" }] });
+      assert.equal(strict.access.tokens.authorizer("all").allowsWhole("host", "write"), true);
+      assert.equal(strict.access.tokens.authorizer("older").allowsWhole("host", "write"), false);
+    });
+  });
+
+  for (const [syntax, rules] of [
+    ["HCL", (policy: string) => `key "r/" { policy = "${policy}" } operator = "${policy}"`],
+    ["JSON", (policy: string) => JSON.stringify({ key: { "r/": { policy } }, operator: policy })],
+  ] as const)
+    it(`matches names in legacy ${syntax} rules as prefixes`, async () => {
+      const open = new Fixture({ defaultPolicy: "allow" });
+      open.token("legacy", { legacyType: "client", legacyRules: rules("deny") });
+      assert.throws(() => open.get("r/1", "legacy"), denied);
+      assert.equal(await open.put("s/1", "legacy"), true);
+
+      const closed = new Fixture();
+      closed.token("legacy", { legacyType: "client", legacyRules: rules("write") });
+      assert.equal(await closed.put("r/1", "legacy"), true);
+      assert.equal(closed.access.tokens.authorizer("legacy").allowsWhole("operator", "write"), true);
+      await assert.rejects(closed.put("s/1", "legacy"), denied);
+    });
+
+  it("applies key rules whose names are not ASCII", () => {
+    const to = new Fixture({ defaultPolicy: "allow" });
+    to.policy("p", 'key_prefix "é/" { policy = "deny" } key "日本" { policy = "deny" }');
+    to.token("t", { policies: [{ id: "p" }] });
+    for (const name of ["é/a", "日本"]) assert.throws(() => to.get(name, "t"), denied, name);
+  });
+
+  it("lets a token do what its policies, and those of its roles, allow", async () => {
+    const to = new Fixture();
+    to.apply("kv.write", { verb: "set", key: key("a/1"), value: Buffer.from("one"), flags: 0n });
+    to.policy("reads-a", 'key_prefix "a/" { policy = "read" }');
+    to.policy("writes-b", 'key_prefix "b/" { policy = "write" }');
+    to.acl({ table: "aclRoles", seen: 0, put: { ...GRANTS, id: "r", name: "r", description: "", policies: [{ id: "writes-b" }] } });
+    to.token("secret", { policies: [{ id: "reads-a" }], roles: [{ id: "r" }] });
+    assert.equal(to.get("a/1", "secret"), "one");
+    assert.equal(await to.put("b/x", "secret"), true);
+    await assert.rejects(to.put("a/1", "secret"), denied);
+    assert.throws(() => to.get("c", "secret"), denied);
+    assert.throws(() => to.get("a/1", ""), denied);
+    assert.throws(() => to.get("a/1", "nobody's"), unknown);
+  });
+
+  it("follows changes of a policy at once, and ends with the token's time", () => {
+    const to = new Fixture();
+    to.policy("p", 'key_prefix "" { policy = "read" }');
+    to.token("secret", { policies: [{ id: "p" }], expiresAt: 2000 });
+    assert.equal(to.get("a", "secret"), undefined);
+    to.policy("p", 'key_prefix "" { policy = "deny" }');
+    assert.throws(() => to.get("a", "secret"), denied);
+    to.now = 2000;
+    assert.throws(() => to.get("a", "secret"), unknown);
+  });
+
+  it("takes a policy for another datacenter as none", () => {
+    const to = new Fixture();
+    to.policy("p", 'key_prefix "" { policy = "read" }', ["dc2"]);
+    to.token("secret", { policies: [{ id: "p" }] });
+    assert.throws(() => to.get("a", "secret"), denied);
+  });
+
+  it("shows of lists what may be read", () => {
+    const to = new Fixture();
+    for (const name of ["a", "b"]) to.apply("kv.write", { verb: "set", key: key(name), value: Buffer.from(name), flags: 0n });
+    to.policy("p", 'key "a" { policy = "read" }');
+    to.token("secret", { policies: [{ id: "p" }] });
+    const request = { prefix: key(""), separator: key(""), options: { ...READ, token: "secret" } };
+    assert.deepEqual(to.access.guard("KV.Keys", request, (watch) => to.state.kv.keys(key(""), key(""), watch))().value, ["a"]);
+  });
+
+  it("lets the owner of a service name its node again as it is, and not change it", async () => {
+    const to = new Fixture();
+    const service = { ...SERVICE, weights: { passing: 1, warning: 1 }, enableTagOverride: false, proxy: undefined, connect: undefined };
+    to.apply("catalog.register", { ...REGISTRATION, service: undefined, checks: [] });
+    to.policy("p", 'service "web" { policy = "write" }');
+    to.token("secret", { policies: [{ id: "p" }] });
+    const register = (address: string): Promise<unknown> => {
+      const registration = { ...REGISTRATION, node: { ...REGISTRATION.node, address }, service, checks: [] };
+      return to.access.call("Catalog.Register", { registration, options: { ...WRITE, token: "secret" } }, () => undefined);
+    };
+    await register("10.0.0.1");
+    await assert.rejects(register("10.0.0.2"), denied);
+  });
+
+  it("lets an agent register the tasks of its own node, by its node identity alone, and lose its token only with the node", async () => {
+    const to = new Fixture();
+    const task = {
+      id: "t1",
+      nodeId: "id1",
+      serviceId: "s1",
+      serviceName: "web",
+      desiredState: "running",
+      spec: {},
+      serviceLabels: {},
+      ports: [],
+      status: { state: "running" },
+      networks: [],
+    };
+    const node = { id: "id1", agentName: "n1", agentId: "a1", spec: { Role: "worker", Availability: "active" }, status: { state: "ready", address: "" } };
+    const puts = [{ table: "nodes", seen: 0, put: node } as const, { table: "tasks", seen: 0, put: task } as const];
+    to.apply("swarm.write", { changes: puts as unknown as Bodies["swarm.write"]["changes"], whole: true, at: 0 });
+    to.apply("catalog.register", { ...REGISTRATION, service: undefined, checks: [] });
+    to.token("secret", { nodeIdentities: [{ nodeName: "n1", datacenter: "dc1" }], swarmNode: "id1" });
+    const register = (id: string, name: string): Promise<unknown> => {
+      const service = { ...SERVICE, id, service: name, weights: { passing: 1, warning: 1 }, enableTagOverride: false, proxy: undefined, connect: undefined };
+      return to.access.call(
+        "Catalog.Register",
+        { registration: { ...REGISTRATION, service, checks: [] }, options: { ...WRITE, token: "secret" } },
+        () => undefined,
+      );
+    };
+    await register("t1", "web");
+    await assert.rejects(register("t1", "db"), denied);
+    await assert.rejects(register("web", "web"), denied);
+
+    assert.deepEqual(lostNodeTokens(to.state), []);
+    to.apply("swarm.write", { changes: [{ table: "nodes", seen: undefined, delete: "id1" }], whole: true, at: 0 });
+    assert.equal(lostNodeTokens(to.state).length, 1);
+  });
+
+  it("names the writes of a transaction that are refused, and leaves out reads", async () => {
+    const to = new Fixture();
+    to.policy("p", 'key "a" { policy = "write" }');
+    to.token("secret", { policies: [{ id: "p" }] });
+    const write = (name: string) => ({ kind: "kv", op: { verb: "set", key: key(name), value: Buffer.from(""), flags: 0n } }) as const;
+    const read = { kind: "kv", op: { verb: "get", key: key("b") } } as const;
+    const apply = (...ops: RequestOf<"Txn.Apply">["ops"]) =>
+      to.access.call("Txn.Apply", { ops, options: { ...WRITE, token: "secret" } }, () => ({ results: [], errors: [] }));
+    assert.deepEqual(await apply(write("a"), read, write("b")), { results: [], errors: [{ opIndex: 2, what: "Permission denied" }] });
+    assert.deepEqual((await apply(write("a"), read)).errors, []);
+  });
+});

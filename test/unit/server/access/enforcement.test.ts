@@ -1,0 +1,170 @@
+import assert from "node:assert/strict";
+import { after, before, describe, it } from "node:test";
+import { type RunningNode, startNode } from "../../../../src/daemon/roles/index.ts";
+import { realPlatform } from "../../../../src/lib/platform/index.ts";
+import { Scope } from "../../../../src/lib/util/scope.ts";
+import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
+import { until } from "../../../support/until.ts";
+import { configOf, WRITE } from "../cluster.ts";
+
+const ROOT = "00000000-0000-4000-8000-0000000000aa";
+
+describe("a server with ACLs", { timeout: 120_000 }, () => {
+  const scope = new Scope();
+  let node: RunningNode;
+
+  async function call(method: string, path: string, token: string, body?: unknown): Promise<{ status: number; text: string }> {
+    const options = { method, headers: { "X-Consul-Token": token }, body: body === undefined ? null : JSON.stringify(body) };
+    const response = await fetch(`http://${node.httpAddresses[0]}/v1/${path}`, options);
+    return { status: response.status, text: await response.text() };
+  }
+
+  async function manage<T>(method: string, path: string, body?: unknown): Promise<T> {
+    const { status, text } = await call(method, path, ROOT, body);
+    assert.ok(status < 300, `${method} ${path}: ${status} ${text}`);
+    return JSON.parse(text || "null") as T;
+  }
+
+  async function createToken(Name: string, Rules: string): Promise<string> {
+    await manage("PUT", "acl/policy", { Name, Rules });
+    return (await manage<{ SecretID: string }>("PUT", "acl/token", { Policies: [{ Name }] })).SecretID;
+  }
+
+  before(async () => {
+    const base = configOf(1);
+    const acl = { enabled: true, defaultPolicy: "deny", enableKeyListPolicy: true, journalValues: false } as const;
+    const access = { ...base.access, ...acl, tokens: { ...base.access.tokens, master: ROOT } };
+    const config = { ...base, bootstrap: true, access, http: { ...base.http, listen: ["127.0.0.1:0"] } };
+    const platform = realPlatform(scope, { log: { level: "error", write: () => undefined } });
+    node = scope.use(await startNode({ config, platform, orchestrator: createOrchestrator }));
+    await until("the swarm exists", async () => (await call("GET", "engine/swarm", ROOT)).status === 200);
+  });
+  after(() => scope[Symbol.asyncDispose]());
+
+  it("authorizes every KV verb as Consul does, in read-only and in writing transactions", async () => {
+    const tokens = {
+      none: await createToken("kv-none", 'key "other" { policy = "write" }'),
+      read: await createToken("kv-read", 'key "other" { policy = "write" } key_prefix "k" { policy = "read" }'),
+      write: await createToken("kv-write", 'key_prefix "" { policy = "write" }'),
+    };
+    const groups = [
+      ["get get-tree", []],
+      ["check-index check-session", ["none"]],
+      ["check-not-exists set cas lock unlock delete delete-tree delete-cas", ["none", "read"]],
+    ] as const;
+    for (const [verbs, expected] of groups)
+      for (const Verb of verbs.split(" "))
+        for (const others of [[], [{ KV: { Verb: "set", Key: "other" } }]]) {
+          const denied: string[] = [];
+          for (const [name, token] of Object.entries(tokens)) {
+            const { status, text } = await call("PUT", "txn", token, [{ KV: { Verb, Key: "k", Index: 1, Session: ROOT } }, ...others]);
+            if (status === 409 && text.includes("Permission denied")) denied.push(name);
+          }
+          assert.deepEqual(denied, expected, `${Verb} with ${others.length} other operations`);
+        }
+  });
+
+  it("denies every catalog verb on a service, check or node that the token does not own", async () => {
+    const token = await createToken("mine", 'service "mine" { policy = "write" }');
+    await manage("PUT", "catalog/register", { Node: "n", Address: "10.0.0.1", Service: { Service: "mine" } });
+    await manage("PUT", "catalog/register", { Node: "n", Address: "10.0.0.1", Service: { Service: "db" }, Check: { CheckID: "c", Name: "c" } });
+    for (const Verb of ["set", "cas", "delete", "delete-cas"])
+      for (const op of [
+        { Node: { Verb, Node: { Node: "n", Address: "10.0.0.2" } } },
+        { Service: { Verb, Node: "n", Service: { ID: "db", Service: "mine" } } },
+        { Check: { Verb, Check: { Node: "n", CheckID: "c", Name: "c", ServiceID: "mine" } } },
+      ])
+        assert.match((await call("PUT", "txn", token, [op])).text, /Permission denied/, JSON.stringify(op));
+    const own = { Service: { Verb: "set", Node: "n", Service: { ID: "mine", Service: "mine", Port: 1 } } };
+    assert.equal((await call("PUT", "txn", token, [own])).status, 200);
+  });
+
+  it("lists keys in the journal only for a token that may list them", async () => {
+    const reader = await createToken("reader", 'key_prefix "s/" { policy = "read" }');
+    const lister = await createToken("lister", 'key_prefix "s/" { policy = "list" }');
+    await manage("PUT", "kv/s/a", "x");
+    for (const query of ["", "key=s/"]) {
+      assert.doesNotMatch((await call("GET", `agent/journal?${query}`, reader)).text, /s\/a/);
+      assert.match((await call("GET", `agent/journal?${query}`, lister)).text, /s\/a/);
+    }
+    assert.match((await call("GET", "agent/journal?key=s/a&values", reader)).text, /s\/a/);
+  });
+
+  it("keeps no values in the journal when journal.keep_values is off", async () => {
+    for (const value of ["one", "two"]) await manage("PUT", "kv/history", value);
+    const { text } = await call("GET", "agent/journal?key=history&values", ROOT);
+    assert.equal(JSON.parse(text).length, 2);
+    assert.doesNotMatch(text, /Value/);
+  });
+
+  describe("and a token that is denied the host rule", () => {
+    const service = (Name: string, container: object, task: object = {}) => ({
+      Name,
+      TaskTemplate: { ContainerSpec: { Image: "nginx", ...container }, ...task },
+    });
+    const volume = (Options: object) => ({ Mounts: [{ Type: "volume", Source: "v", Target: "/x", VolumeOptions: { DriverConfig: { Options } } }] });
+    const specs: Readonly<Record<string, (name: string) => object>> = {
+      "a bind mount": (name) => service(name, { Mounts: [{ Type: "BIND", Source: "/etc", Target: "/x" }] }),
+      "a mount without a type": (name) => service(name, { Mounts: [{ Source: "/etc", Target: "/x" }] }),
+      "a device volume": (name) => service(name, volume({ o: "bind", device: "/etc" })),
+      "an added capability": (name) => service(name, { CapabilityAdd: ["CAP_SYS_ADMIN"] }),
+      "a process": (name) => ({ name, tasktemplate: { CONTAINERSPEC: { image: "process:latest", command: ["true"] } } }),
+      "the host network": (name) => service(name, {}, { Networks: [{ Target: "host" }] }),
+    };
+    const inspect = (path: string) => manage<{ ID: string; Version: { Index: number } }>("GET", `engine/${path}`);
+    let token = "";
+    before(async () => {
+      token = await createToken("no-host", 'operator = "write" host = "deny"');
+    });
+
+    for (const [index, [what, specOf]] of Object.entries(specs).entries())
+      it(`denies creating, updating to and rolling back to ${what}, however the service is named`, async () => {
+        const name = `web${index}`;
+        const update = async (target: string, spec: object, query = ""): Promise<number> => {
+          const { Version } = await inspect(`services/${name}`);
+          return (await call("POST", `engine/services/${target}/update?version=${Version.Index}${query}`, token, spec)).status;
+        };
+        assert.equal((await call("POST", "engine/services/create", token, specOf(name))).status, 403);
+        const { ID } = await manage<{ ID: string }>("POST", "engine/services/create", specOf(name));
+        assert.equal(await update(name, service(name, {})), 200);
+        const escaped = (text: string): string => `%${text.charCodeAt(0).toString(16)}${text.slice(1)}`;
+        for (const target of [name, ID, ID.slice(0, 12)].flatMap((each) => [each, escaped(each)])) {
+          assert.equal(await update(target, specOf(name)), 403, target);
+          assert.equal(await update(target, service(name, {}), "&rollback=previous"), 403, target);
+        }
+      });
+
+    it("denies the host network in the deprecated Networks field", async () => {
+      assert.equal((await call("POST", "engine/services/create", token, { ...service("old", {}), Networks: [{ Target: "host" }] })).status, 403);
+    });
+
+    it("allows ordinary containers", async () => {
+      const spec = service("plain", { ...volume({ size: "1G" }), CapabilityDrop: ["ALL"] });
+      assert.equal((await call("POST", "engine/services/create", token, spec)).status, 201);
+    });
+
+    it("denies promoting a node", async () => {
+      const { nodeId } = await admit("10.0.0.2");
+      const path = `engine/nodes/${nodeId}/update?version=${(await inspect(`nodes/${nodeId}`)).Version.Index}`;
+      assert.equal((await call("POST", path, token, { Role: "manager", Availability: "active" })).status, 403);
+    });
+  });
+
+  async function admit(address: string): Promise<{ readonly nodeId: string }> {
+    const secret = node.state.swarm.view().cluster?.joinSecrets.worker ?? "";
+    const admission = { secret, agentName: address, agentId: address, address, managerAddress: "", availability: "active" } as const;
+    return node.backend.call("Swarm.Admit", { admission, options: WRITE });
+  }
+
+  it("rejects a malformed tunnel key or address from a node", async () => {
+    await assert.rejects(admit("10.0.0.3\nAllowedIPs=0.0.0.0/0"), { code: "bad-request" });
+    const { nodeId } = await admit("10.0.0.3");
+    const report = async (tunnelKey: string) =>
+      node.backend.call("Swarm.Report", { report: { nodeId, statuses: [], tunnelKey }, options: { ...WRITE, token: ROOT } });
+    const valid = Buffer.alloc(32, 7).toString("base64");
+    for (const key of ["short", `${valid}\n`, `${valid}\nAllowedIPs=0.0.0.0/0`, Buffer.alloc(33).toString("base64")])
+      await assert.rejects(report(key), { code: "bad-request" }, key);
+    await report(valid);
+    assert.equal(node.state.swarm.view().nodes.get(nodeId)?.tunnelKey, valid);
+  });
+});

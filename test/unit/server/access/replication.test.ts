@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { realClock } from "../../../../src/lib/platform/clock.ts";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import { Scope } from "../../../../src/lib/util/scope.ts";
+import type { AclRows, Backend, ChangeOf, RequestOf } from "../../../../src/model/index.ts";
+import type { ServerContext } from "../../../../src/server/context.ts";
+import { deletesInPrimary } from "../../../../src/server/endpoints/acl/primary.ts";
+import { readAcl } from "../../../../src/server/endpoints/acl/read.ts";
+import { AclReplicator } from "../../../../src/server/leader/acl-replication.ts";
+import { encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
+import { until } from "../../../support/until.ts";
+import { WRITE } from "../cluster.ts";
+
+const TOKEN = { policies: [], serviceIdentities: [], nodeIdentities: [], description: "", roles: [], authMethod: "", expiresAt: undefined } as const;
+const token = (id: string, local = false): ChangeOf<AclRows> => ({
+  table: "aclTokens",
+  seen: undefined,
+  put: { ...TOKEN, id, secretId: `secret of ${id}`, local, legacyType: "", legacyRules: "" },
+});
+const policy = (id: string): ChangeOf<AclRows> => ({
+  table: "aclPolicies",
+  seen: undefined,
+  put: { id, name: id, description: "", rules: "", datacenters: [] },
+});
+
+function storeWith(changes: readonly ChangeOf<AclRows>[]): StateStore {
+  const state = new StateStore({ pause: async () => undefined });
+  state.apply(1, encodeCommand({ type: "acl.write", body: { changes, whole: true, at: 0 } }));
+  return state;
+}
+
+describe("AclReplicator", () => {
+  it("makes policies and global tokens those of the primary datacenter, and leaves local tokens alone", async () => {
+    const primary = storeWith([policy("p"), token("global"), token("theirs", true)]);
+    const state = storeWith([token("old"), token("ours", true)]);
+    const call = async (_method: string, request: RequestOf<"Acl.Read">, onCancel: (cancel: () => void) => void): Promise<unknown> => {
+      assert.equal(request.options.token, "replication");
+      if (request.options.minIndex > 0) return new Promise((_, reject) => onCancel(() => reject(new KvorumError("unavailable", "Cancelled"))));
+      const { index, value } = readAcl(primary, request);
+      return { value, meta: { index, lastContactMs: 0, knownLeader: true } };
+    };
+    const settings = { enabled: true, primary: "dc1", replicationToken: () => "replication" };
+    const raft = { propose: async (command: Uint8Array) => state.apply(state.lastIndex + 1, command) };
+    const logger = { warn: () => undefined };
+    const context = { access: { settings }, logger, platform: { clock: realClock }, state, raft, logVersions: { common: 2 } } as unknown as ServerContext;
+    const replicator = new AclReplicator(context, { of: () => ({ call }) as unknown as Backend });
+    await using term = new Scope((name, error) => assert.fail(`${name}: ${String(error)}`));
+
+    replicator.start(term);
+
+    const tokens = (): readonly string[] => state.acl.list("aclTokens").value.map(({ id }) => id);
+    await until("it is copied", () => tokens().includes("global") && state.acl.get("aclPolicies", "p").value !== undefined);
+    assert.deepEqual(tokens(), ["global", "ours"]);
+    assert.deepEqual([replicator.status.source, replicator.status.running, replicator.status.lastError], ["dc1", true, 0]);
+    const deletes = (id: string): boolean => deletesInPrimary(context, { table: "aclTokens", id, options: WRITE });
+    assert.deepEqual([deletes("global"), deletes("ours")], [true, false]);
+  });
+});

@@ -1,0 +1,86 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import type { ServerContext } from "../../../src/server/context.ts";
+import { Duties, type Duty } from "../../../src/server/leader/duties.ts";
+import { VERSION_NEGOTIATION_MS } from "../../../src/server/limits.ts";
+import { HandClock } from "../../support/hand-clock.ts";
+
+/** Runs one duty whose cleanup lasts until the test finishes it, and records what the duty does. */
+function createServer() {
+  const clock = new HandClock();
+  const events: string[] = [];
+  const cleanups: (() => void)[] = [];
+  const status = { role: "follower", term: 0 };
+  let notify = (): void => undefined;
+  const ignore = (): void => undefined;
+  const context = {
+    platform: { clock },
+    logger: { info: ignore, warn: ignore, error: ignore },
+    meters: { isLeader: { set: ignore }, barrier: { observe: ignore } },
+    logVersions: { endNegotiation: () => events.push("negotiation ended") },
+    raft: {
+      status: () => status,
+      readBarrier: async () => undefined,
+      onLeadership: (listener: () => void) => {
+        notify = listener;
+        return { [Symbol.dispose]: ignore };
+      },
+    },
+  } as unknown as ServerContext;
+  const duty: Duty = {
+    name: "slow",
+    start(scope) {
+      const { term } = status;
+      events.push(`start ${term}`);
+      scope.defer(() => void events.push(`stop ${term}`));
+      scope.defer(() => new Promise((resolve) => cleanups.push(resolve)));
+    },
+  };
+  const duties = new Duties(context, [duty]);
+  const become = async (role: "leader" | "follower"): Promise<void> => {
+    status.role = role;
+    if (role === "leader") status.term += 1;
+    notify();
+    await setImmediate();
+  };
+  const finishCleanup = async (): Promise<void> => {
+    cleanups.shift()?.();
+    await setImmediate();
+  };
+  return { clock, events, duties, become, finishCleanup };
+}
+
+describe("Duties", () => {
+  for (const roles of [["leader"], ["follower", "leader"], ["follower", "leader", "follower", "leader"]] as const) {
+    it(`start only after the first term has ended, when the server becomes ${roles.join(", ")}`, async () => {
+      const { events, become, finishCleanup } = createServer();
+      await become("leader");
+      for (const role of roles) await become(role);
+      await finishCleanup();
+      const lastTerm = 1 + roles.filter((role) => role === "leader").length;
+      assert.deepEqual(events, ["start 1", "stop 1", `start ${lastTerm}`]);
+    });
+  }
+
+  it("end the version negotiation if an earlier term may be waiting for it", async () => {
+    const { clock, events, become } = createServer();
+    await become("leader");
+    clock.turn(VERSION_NEGOTIATION_MS);
+    assert.deepEqual(events, ["start 1"]);
+    await become("leader");
+    clock.turn(2 * VERSION_NEGOTIATION_MS);
+    assert.deepEqual(events, ["start 1", "negotiation ended"]);
+  });
+
+  it("are disposed only after a term that was lost earlier has ended", async () => {
+    const { events, duties, become, finishCleanup } = createServer();
+    await become("leader");
+    await become("follower");
+    const disposed = duties[Symbol.asyncDispose]().then(() => events.push("disposed"));
+    await setImmediate();
+    await finishCleanup();
+    await disposed;
+    assert.deepEqual(events, ["start 1", "stop 1", "disposed"]);
+  });
+});

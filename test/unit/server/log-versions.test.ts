@@ -1,0 +1,80 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { RaftNode } from "../../../src/cluster/raft/index.ts";
+import type { ServerContext } from "../../../src/server/context.ts";
+import { checkRestorable } from "../../../src/server/endpoints/restore-version.ts";
+import { LogVersions } from "../../../src/server/log-versions.ts";
+import type { Archive } from "../../../src/server/snapshot-archive/index.ts";
+import { LOG_VERSION } from "../../../src/server/state/index.ts";
+import { benchAt, chunksOf } from "./state/versioned-states.ts";
+
+function createLeader(clusterVersion: number) {
+  const state = { clusterVersion };
+  const status = { role: "leader" };
+  let notify = (): void => undefined;
+  const onLeadership = (listener: () => void): Disposable => {
+    notify = listener;
+    return { [Symbol.dispose]: () => undefined };
+  };
+  const versions = new LogVersions({ status: () => status, onLeadership } as unknown as RaftNode, state);
+  const changeRole = (role: string): void => {
+    status.role = role;
+    notify();
+  };
+  return { versions, state, changeRole };
+}
+
+describe("LogVersions", () => {
+  it("allows only version 0 until every server has reported to this leader", () => {
+    const { versions, changeRole } = createLeader(0);
+    assert.equal(versions.common, 0);
+    versions.setReported(1);
+    assert.equal(versions.common, 1);
+    changeRole("leader");
+    assert.equal(versions.common, 0);
+  });
+
+  it("allows a recorded version only after its entry is applied", () => {
+    const { versions, state } = createLeader(0);
+    versions.setReported(LOG_VERSION);
+    assert.equal(versions.common, 1);
+    state.clusterVersion = LOG_VERSION;
+    assert.equal(versions.common, LOG_VERSION);
+  });
+
+  it("keeps the cluster version without waiting for servers that are down", () => {
+    const { versions } = createLeader(LOG_VERSION);
+    assert.equal(versions.common, LOG_VERSION);
+    assert.equal(versions.negotiation, undefined);
+  });
+
+  it("releases held writes when the leadership ends", async () => {
+    const { versions, changeRole } = createLeader(0);
+    const { negotiation } = versions;
+    assert(negotiation !== undefined);
+    changeRole("follower");
+    await negotiation;
+    assert.equal(versions.negotiation, undefined);
+  });
+
+  it("rejects a server older than the version that is in use or being raised to", () => {
+    const { versions } = createLeader(1);
+    assert.throws(() => versions.checkCanJoin({ address: "a:1" }), { code: "conflict", message: /Upgrade it first/ });
+    versions.checkCanJoin({ address: "a:1", logVersion: 1 });
+    versions.setReported(LOG_VERSION);
+    assert.throws(() => versions.checkCanJoin({ address: "a:1", logVersion: 1 }), { code: "conflict" });
+  });
+});
+
+describe("checkRestorable", () => {
+  it("rejects exactly the backups that are newer than the oldest server", async () => {
+    for (const backupVersion of [0, 1, 2]) {
+      const chunks = chunksOf(benchAt(backupVersion));
+      const archive = { chunks: () => chunks } as unknown as Archive;
+      for (const common of [0, 1, 2]) {
+        const check = checkRestorable({ logVersions: { common } } as ServerContext, archive);
+        await (backupVersion > common ? assert.rejects(check, { code: "unavailable", message: /Cannot use this snapshot/ }) : check);
+      }
+    }
+  });
+});

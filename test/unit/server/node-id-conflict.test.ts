@@ -1,0 +1,44 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { ServerContext } from "../../../src/server/context.ts";
+import { findNodeIdConflict } from "../../../src/server/node-id-conflict.ts";
+import { until } from "../../support/until.ts";
+import { configOf, READ, TestCluster, WRITE } from "./cluster.ts";
+import { Bench, node } from "./state/harness.ts";
+
+const ID = "abcdef00-0000-4000-8000-000000000001";
+
+function conflictWith(members: readonly { readonly name: string; readonly address: string; readonly status: string }[], id = ID): string | undefined {
+  const bench = new Bench();
+  bench.node("original", { id: ID });
+  const context = { state: bench.store, members: { members: () => members.map((member) => ({ ...member, id: ID })) } };
+  return findNodeIdConflict(context as unknown as ServerContext, { id, node: "other" });
+}
+
+describe("a node ID under a second name", () => {
+  const original = { name: "original", address: "10.0.0.1:8301", status: "alive" };
+  const other = { name: "other", address: "10.0.0.2:8301", status: "alive" };
+
+  it("is rejected while the first agent runs, in either case", () => {
+    for (const id of [ID, ID.toUpperCase()]) assert.match(conflictWith([original, other], id) ?? "", /in use by the running node "original"/);
+  });
+
+  it("is a rename when the first name has failed, has the same address, or has no agent", () => {
+    assert.equal(conflictWith([{ ...original, status: "failed" }, other]), undefined);
+    assert.equal(conflictWith([original, { ...other, address: original.address }]), undefined);
+    assert.equal(conflictWith([]), undefined);
+  });
+
+  it("is rejected by registrations and by transactions", async () => {
+    await using cluster = await TestCluster.start(1);
+    const { backend } = cluster.leader;
+    const names = async () => (await backend.call("Catalog.Nodes", { nodeMeta: {}, near: "", options: READ })).value.map((one) => one.node);
+    await until("the server is registered", async () => (await names()).length > 0);
+    const clone = node("clone", { id: configOf(1).nodeId });
+    const registration = { node: clone, skipNodeUpdate: false, service: undefined, checks: [] };
+    await assert.rejects(async () => backend.call("Catalog.Register", { registration, options: WRITE }), /in use by the running node "s1"/);
+    const { errors } = await backend.call("Txn.Apply", { ops: [{ kind: "node", verb: "set", node: clone, index: 0 }], options: WRITE });
+    assert.match(errors[0]?.what ?? "", /in use by the running node "s1"/);
+    assert.deepEqual(await names(), ["s1"]);
+  });
+});

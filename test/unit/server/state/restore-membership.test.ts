@@ -1,0 +1,118 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { type AclChange, MANAGEMENT_POLICY_ID, type SwarmChange } from "../../../../src/model/index.ts";
+import { DEFAULT_SPEC } from "../../../../src/orchestrator/control/index.ts";
+import { type Command, encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
+import { PLACED, pause, task } from "./swarm-fixture.ts";
+
+class Replica {
+  readonly state = new StateStore({ pause });
+  #index = 0;
+
+  constructor(swarm: readonly SwarmChange[], acl: readonly AclChange[] = []) {
+    this.#apply({ type: "swarm.write", body: { changes: swarm, whole: true, at: 1 } });
+    this.#apply({ type: "acl.write", body: { changes: acl, whole: true, at: 1 } });
+  }
+
+  stage(backup: Replica): void {
+    this.#apply({ type: "restore", body: { step: "begin", id: "r" } });
+    this.#apply({ type: "restore", body: { step: "chunk", id: "r", number: 0, bytes: Buffer.concat([...backup.state.snapshot().chunks()]) } });
+  }
+
+  restore(backup: Replica, options: { readonly keep?: { readonly tokenId: string } } = { keep: { tokenId: "admin" } }): void {
+    this.stage(backup);
+    this.#apply({ type: "restore", body: { step: "commit", id: "r", chunks: 1, ...options } });
+  }
+
+  ids(table: "nodes" | "tasks"): readonly string[] {
+    return this.state.swarm.list(table).value.map(({ id }) => id);
+  }
+
+  get tokenIds(): readonly string[] {
+    return this.state.acl.list("aclTokens").value.map(({ id }) => id);
+  }
+
+  #apply(command: Command): void {
+    this.state.apply(++this.#index, encodeCommand(command));
+  }
+}
+
+function cluster(id: string, subnetSize = 24): SwarmChange {
+  const keys = { joinSecrets: { worker: `${id}-w`, manager: `${id}-m` }, authority: { certificate: `${id}-ca`, key: `${id}-key` }, unlockKey: `${id}-unlock` };
+  const spec = { ...DEFAULT_SPEC, Labels: { origin: id } };
+  return { table: "clusters", seen: 0, put: { id, spec, ...keys, defaultAddressPools: ["10.0.0.0/8"], subnetSize, dataPathPort: 4789 } };
+}
+
+function node(id: string, name: string, Role: "manager" | "worker" = "worker", Labels = {}): SwarmChange {
+  const status = { state: "ready", message: "", address: "" } as const;
+  const spec = { Role, Labels, Availability: "active" } as const;
+  return { table: "nodes", seen: 0, put: { id, spec, agentName: name, agentId: id, issuer: "digest", description: undefined, status } };
+}
+
+function token(id: string, swarmNode?: string): AclChange {
+  const links = { policies: swarmNode === undefined ? [{ id: MANAGEMENT_POLICY_ID }] : [], roles: [], serviceIdentities: [], nodeIdentities: [] };
+  const rest = { description: "", local: true, authMethod: "", expiresAt: undefined, legacyType: "", legacyRules: "" } as const;
+  return { table: "aclTokens", seen: 0, put: { id, secretId: `${id}-secret`, ...links, ...rest, ...(swarmNode === undefined ? {} : { swarmNode }) } };
+}
+
+describe("a restore that keeps the membership", () => {
+  it("keeps the cluster's identity and keys, and takes its settings from the backup", () => {
+    const running = new Replica([cluster("new")]);
+    const before = running.state.swarm.view().cluster;
+    running.restore(new Replica([cluster("old", 26)]));
+    const spec = { ...DEFAULT_SPEC, Labels: { origin: "old" } };
+    assert.deepEqual(running.state.swarm.list("clusters").value, [{ ...before, spec, subnetSize: 26, modifyIndex: running.state.lastIndex }]);
+  });
+
+  it("keeps the current nodes and roles, with the labels of their namesakes", () => {
+    const running = new Replica([cluster("new"), node("n1", "h1", "worker", { rack: "b" }), node("n2", "h2")]);
+    running.restore(new Replica([cluster("old"), node("o1", "h1", "manager", { rack: "a", disk: "ssd" }), node("o3", "h3")]));
+    assert.deepEqual(running.ids("nodes"), ["n1", "n2"]);
+    assert.deepEqual(running.state.swarm.view().nodes.get("n1")?.spec, { Role: "worker", Availability: "active", Labels: { rack: "b", disk: "ssd" } });
+  });
+
+  it("drops unfinished tasks of absent nodes, and resends the others to their nodes", () => {
+    const running = new Replica([cluster("c"), node("n1", "h1")]);
+    const finished = task("finished", { nodeId: "gone", status: { ...PLACED.status, state: "complete" } });
+    const tasks = [task("here", { nodeId: "n1" }), task("lost", { nodeId: "gone" }), finished];
+    running.restore(new Replica([cluster("c"), node("n1", "h1"), node("gone", "h2"), ...tasks]));
+    assert.deepEqual(running.ids("tasks"), ["finished", "here"]);
+    const changed = running.state.swarm.assignments("n1", undefined, running.state.lastIndex - 1).value.tasks;
+    assert.deepEqual([changed.length, changed[0]?.id], [1, "here"]);
+  });
+
+  it("keeps the node tokens and the caller's token, and leaves ACL bootstrap closed", () => {
+    const running = new Replica([cluster("new"), node("n1", "h1")], [token("admin"), token("other"), token("n1-token", "n1")]);
+    running.restore(new Replica([cluster("old")], [token("old-admin"), token("o1-token", "o1")]));
+    assert.deepEqual(running.tokenIds, ["admin", "n1-token", "old-admin"]);
+    assert.notEqual(running.state.acl.bootstrapIndex, 0);
+  });
+
+  it("replaces all tokens in a cluster without node tokens, as Consul does", () => {
+    const running = new Replica([cluster("new")], [token("admin")]);
+    running.restore(new Replica([cluster("old")], [token("old-admin")]));
+    assert.deepEqual(running.tokenIds, ["old-admin"]);
+  });
+});
+
+describe("a restore in the format of older servers", () => {
+  it("replaces everything", () => {
+    const running = new Replica([cluster("new"), node("n1", "h1")]);
+    running.restore(new Replica([cluster("old"), node("o1", "h1")]), {});
+    assert.deepEqual([running.state.swarm.view().cluster?.id, running.ids("nodes")], ["old", ["o1"]]);
+  });
+
+  it("is known in advance to invalidate certificates or node tokens", () => {
+    const running = new Replica([cluster("c"), node("n1", "h1")], [token("n1-token", "n1")]);
+    const backups = [
+      new Replica([cluster("other")], [token("n1-token", "n1")]),
+      new Replica([cluster("c")]),
+      new Replica([cluster("c")], [token("n1-token", "n1")]),
+    ];
+    const verdicts = backups.map((backup) => {
+      running.stage(backup);
+      return running.state.restoreInvalidatesCredentials;
+    });
+    assert.deepEqual(verdicts, [true, true, false]);
+  });
+});

@@ -1,0 +1,46 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { decodeMsgpack, encodeMsgpack } from "../../../../src/lib/util/msgpack.ts";
+import { shareEqual } from "../../../../src/lib/util/share-equal.ts";
+import { RowEncoder } from "../../../../src/server/state/objects/row-encoder.ts";
+import { numbers } from "../../../support/numbers.ts";
+import { Fixture, task } from "./swarm-fixture.ts";
+
+const NAMES = ["a", "b", "__proto__", "ä"];
+const LEAVES = [undefined, null, 0, 1.5, 2n ** 60n, "", "text", Buffer.of(1), Buffer.of(2)];
+
+/** Rows that are often alike, or differ only in the order of their members. */
+function* rows(seed: number): Generator<object> {
+  const next = numbers(seed);
+  const members = (depth: number): object => Object.fromEntries(Array.from({ length: next(4) }, () => [NAMES[next(NAMES.length)], value(depth)]));
+  const value = (depth: number): unknown => {
+    const kind = depth === 0 ? 0 : next(3);
+    if (kind === 0) return LEAVES[next(LEAVES.length)];
+    return kind === 1 ? members(depth - 1) : Array.from({ length: next(3) }, () => value(depth - 1));
+  };
+  for (let made = 0; made < 5_000; made++) yield decodeMsgpack(encodeMsgpack(members(2))) as object;
+}
+
+describe("similar rows", () => {
+  it("have the same bytes after they share what is equal", () => {
+    let previous: unknown;
+    for (const row of rows(1)) {
+      const bytes = encodeMsgpack([previous, row]);
+      const shared = shareEqual(row, previous);
+      assert.deepEqual(encodeMsgpack([previous, shared]), bytes);
+      previous = shared;
+    }
+  });
+
+  it("have the same bytes in a snapshot as each has alone", () => {
+    const encoder = new RowEncoder("tasks");
+    for (const row of rows(2)) assert.deepEqual(Buffer.concat(encoder.encode(row)), encodeMsgpack(["tasks", row]));
+  });
+
+  it("of one batch hold the same objects", () => {
+    const fixture = new Fixture();
+    fixture.write([task("a"), task("b")]);
+    const [a, b] = fixture.store.swarm.list("tasks").value;
+    assert.ok(a !== undefined && a.status === b?.status && a.networks === b.networks);
+  });
+});

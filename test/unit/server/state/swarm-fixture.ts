@@ -1,0 +1,49 @@
+import type { SwarmChange, SwarmWritten, TaskReport, TaskRow } from "../../../../src/model/index.ts";
+import { encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
+
+export const pause = async (): Promise<void> => undefined;
+
+export class Fixture {
+  readonly store = new StateStore({ pause });
+  /** Time of the next command, less its index. */
+  now = 1001;
+  #index = 0;
+
+  write(changes: readonly SwarmChange[], whole = false): SwarmWritten {
+    return this.#apply(encodeCommand({ type: "swarm.write", body: { changes, whole, at: this.now + this.#index } }));
+  }
+
+  report(...reports: readonly TaskReport[]): SwarmWritten {
+    return this.#apply(encodeCommand({ type: "swarm.report", body: { reports, at: this.now + this.#index } }));
+  }
+
+  #apply(command: Uint8Array): SwarmWritten {
+    this.#index += 1;
+    const result = this.store.apply(this.#index, command);
+    this.store.applied(this.#index);
+    return (result as { readonly value: SwarmWritten }).value;
+  }
+}
+
+export const secret = (id: string, name: string, seen?: number): SwarmChange => ({ table: "secrets", seen, put: { id, spec: { Name: name, Labels: {} } } });
+
+export type TaskPut = Omit<TaskRow, "createIndex" | "modifyIndex" | "createdAt" | "updatedAt">;
+export const PLACED: TaskPut = {
+  id: "",
+  serviceId: "s1",
+  slot: 1,
+  nodeId: "",
+  spec: { ForceUpdate: 0 },
+  serviceName: "web",
+  serviceLabels: {},
+  specIndex: 1,
+  desiredState: "running",
+  status: { state: "assigned", at: 0, message: "", error: "", containerId: "", pid: 0, exitCode: undefined, ports: [] },
+  networks: [],
+  ports: [],
+  genericResources: [],
+  jobIteration: undefined,
+  notBefore: undefined,
+  reason: undefined,
+};
+export const task = (id: string, more: Partial<TaskPut> = {}): SwarmChange => ({ table: "tasks", seen: undefined, put: { ...PLACED, ...more, id } });

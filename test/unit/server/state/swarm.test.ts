@@ -1,0 +1,167 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { type SwarmChange, withChanges } from "../../../../src/model/index.ts";
+import { StateStore, WatchSet } from "../../../../src/server/state/index.ts";
+import { Fixture, PLACED, pause, secret, type TaskPut, task } from "./swarm-fixture.ts";
+
+describe("the orchestrator's tables", () => {
+  it("keep indexes and times of a row, and find it by id and name", () => {
+    const { store, write } = bound(new Fixture());
+    write([secret("a", "db")]);
+    write([secret("a", "db", 1)]);
+    const view = store.swarm.view();
+    assert.deepEqual(view.secrets.get("a"), { id: "a", spec: { Name: "db", Labels: {} }, createIndex: 1, modifyIndex: 2, createdAt: 1001, updatedAt: 1002 });
+    assert.equal(view.idOf("secrets", "db"), "a");
+  });
+
+  it("leave out what was decided on a row that has changed since", () => {
+    const { store, write } = bound(new Fixture());
+    write([secret("a", "db")]);
+    assert.deepEqual(write([secret("a", "x", 7), secret("b", "y", 3), secret("a", "z", 0), secret("c", "db", 0), secret("d", "new", 0)]).conflicts, [
+      { at: 0, why: "stale" },
+      { at: 1, why: "missing" },
+      { at: 2, why: "exists" },
+      { at: 3, why: "name" },
+    ]);
+    assert.deepEqual(
+      store.swarm.list("secrets").value.map(({ spec }) => spec.Name),
+      ["db", "new"],
+    );
+  });
+
+  it("write a batch whole or not at all where that is asked, and let a name pass from one row to another in it", () => {
+    const { store, write } = bound(new Fixture());
+    write([secret("a", "db")]);
+    assert.equal(write([secret("b", "other", 0), secret("a", "db", 9)], true).conflicts.length, 1);
+    assert.equal(store.swarm.list("secrets").value.length, 1);
+    assert.deepEqual(write([secret("b", "db", 0), { table: "secrets", seen: 1, delete: "a" }], true).conflicts, []);
+    assert.equal(store.swarm.view().idOf("secrets", "db"), "b");
+  });
+
+  it("wake a node's agent for other work, not for what it reports itself", () => {
+    const { store, write } = bound(new Fixture());
+    write([task("t1", { nodeId: "n1" })]);
+    let woken = 0;
+    const wait = (): void => {
+      const watch = new WatchSet();
+      store.swarm.assignments("n1", watch);
+      watch.wait(() => woken++);
+    };
+    wait();
+    write([
+      task("t1", { nodeId: "n1", status: { state: "running", at: 5, message: "", error: "", containerId: "c", pid: 1, exitCode: undefined, ports: [] } }),
+    ]);
+    write([task("t2", { nodeId: "n2" })]);
+    assert.equal(woken, 0);
+    write([task("t1", { nodeId: "n1", desiredState: "shutdown" })]);
+    assert.equal(woken, 1);
+    wait();
+    write([{ table: "tasks", seen: undefined, delete: "t1" }]);
+    assert.equal(woken, 2);
+    assert.deepEqual(store.swarm.assignments("n1").value.tasks, []);
+  });
+
+  it("hold once what tasks of a batch have in common", () => {
+    const fixture = new Fixture();
+    fixture.write([task("a"), task("b"), task("c", { spec: { ForceUpdate: 1 } })]);
+    const [a, b, c] = ["a", "b", "c"].map((id) => fixture.store.swarm.view().tasks.get(id)?.spec);
+    assert.deepEqual([a, c], [{ ForceUpdate: 0 }, { ForceUpdate: 1 }]);
+    assert.equal(a, b);
+  });
+
+  it("take what became of a task, and leave out what was decided on an earlier version of it", () => {
+    const fixture = new Fixture();
+    fixture.write([task("a", { nodeId: "n1" })]);
+    const status = { ...PLACED.status, state: "running", at: 5 } as const;
+    const reports = ([1, 7] as const).map((seen) => ({ taskId: "a", seen, status }));
+    assert.deepEqual(fixture.report(...reports, { taskId: "b", seen: 1, status }).conflicts, [
+      { at: 1, why: "stale" },
+      { at: 2, why: "missing" },
+    ]);
+    const { spec, status: after, modifyIndex } = fixture.store.swarm.view().tasks.get("a") ?? {};
+    assert.deepEqual({ spec, after, modifyIndex }, { spec: PLACED.spec, after: status, modifyIndex: 2 });
+  });
+
+  it("tell a node only what has changed of its work, from which it knows all of it", () => {
+    const fixture = new Fixture();
+    const { swarm } = fixture.store;
+    fixture.write([task("a", { nodeId: "n1" }), task("b", { nodeId: "n1" }), task("c", { nodeId: "n1" })]);
+    const known = swarm.assignments("n1");
+    assert.deepEqual(withChanges(known.value, swarm.assignments("n1", undefined, known.index).value), known.value);
+
+    fixture.report({ taskId: "b", seen: 1, status: { ...PLACED.status, state: "running" } });
+    fixture.write([{ table: "tasks", seen: undefined, delete: "c" }, task("d", { nodeId: "n1" })]);
+    const { value: changes } = swarm.assignments("n1", undefined, known.index);
+    assert.deepEqual(
+      changes.tasks.map(({ id }) => id),
+      ["b", "d"],
+    );
+    assert.deepEqual(withChanges(known.value, changes), swarm.assignments("n1").value);
+    // Somebody who knows another past has to ask for all of it.
+    assert.equal(withChanges({ ...known.value, tasks: [] }, changes), undefined);
+  });
+
+  it("tell a node who is on the networks of its tasks, again when that changes, and nothing of others", () => {
+    const { store, write } = bound(new Fixture());
+    const network = (id: string): SwarmChange => ({
+      table: "networks",
+      seen: undefined,
+      put: {
+        id,
+        spec: { Name: id, Labels: {}, Driver: "overlay", Options: {}, Internal: false, Attachable: false, Ingress: false, EnableIPv6: false },
+        ipam: { Driver: "default", Config: [] },
+        driverOptions: {},
+      },
+    });
+    const on = (networkId: string, nodeId: string, ...addresses: readonly string[]): Partial<TaskPut> => ({
+      nodeId,
+      networks: [{ networkId, aliases: [], addresses }],
+    });
+    write([network("x"), network("y"), task("t1", on("x", "n1", "10.0.0.2/24")), task("t2", on("x", "n2", "10.0.0.3/24", "fd00::3/64"))]);
+    const members = (): unknown => store.swarm.networksOf("n1").value.networks.map((one) => [one.network.id, one.members]);
+    assert.deepEqual(members(), [["x", { n1: ["10.0.0.2"], n2: ["10.0.0.3 fd00::3"] }]]);
+    const watch = new WatchSet();
+    store.swarm.networksOf("n1", watch);
+    let woken = 0;
+    watch.wait(() => woken++);
+    write([
+      task("t3", on("y", "n2", "10.0.1.2/24")),
+      task("t2", { ...on("x", "n2", "10.0.0.3/24", "fd00::3/64"), status: { ...PLACED.status, state: "running" } }),
+    ]);
+    assert.equal(woken, 0);
+    write([task("t2", { ...on("x", "n2", "10.0.0.3/24", "fd00::3/64"), status: { ...PLACED.status, state: "failed" } })]);
+    assert.equal(woken, 1);
+    assert.deepEqual(members(), [["x", { n1: ["10.0.0.2"] }]]);
+  });
+
+  it("give a node a task of its own only when it was found to fit there", () => {
+    const { store, write } = bound(new Fixture());
+    write([task("t1", { nodeId: "n1", status: { ...PLACED.status, state: "pending" } })]);
+    const watch = new WatchSet();
+    assert.deepEqual(store.swarm.assignments("n1", watch).value.tasks, []);
+    let woken = 0;
+    watch.wait(() => woken++);
+    write([task("t1", { nodeId: "n1" })]);
+    assert.equal(woken, 1);
+    assert.equal(store.swarm.assignments("n1").value.tasks.length, 1);
+  });
+
+  it("come back from a snapshot with all that is derived", async () => {
+    const { store, write } = bound(new Fixture());
+    write([secret("a", "db"), task("t1", { nodeId: "n1" }), task("t2")]);
+    const chunks = [...store.snapshot().chunks()];
+    const other = new StateStore({ pause });
+    await other.restore(async () => chunks.shift() ?? new Uint8Array(0), { index: 1 });
+    assert.equal(other.stateHash(), store.stateHash());
+    const view = other.swarm.view();
+    assert.equal(view.idOf("secrets", "db"), "a");
+    assert.deepEqual(
+      [view.tasksOfNode("n1"), view.tasksOfService("s1")].map((rows) => rows.map(({ id }) => id)),
+      [["t1"], ["t1", "t2"]],
+    );
+  });
+});
+
+function bound(fixture: Fixture): Pick<Fixture, "store" | "write"> {
+  return { store: fixture.store, write: fixture.write.bind(fixture) };
+}

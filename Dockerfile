@@ -5,7 +5,7 @@
 #     docker run --rm -p 8500:8500 kvorum                                   a dev agent
 #     docker run --rm -e CONSUL_BIND_INTERFACE=eth0 kvorum agent -server -bootstrap -client=0.0.0.0
 
-FROM node:20-slim AS build
+FROM node:24-slim AS build
 WORKDIR /kvorum
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts
@@ -15,7 +15,7 @@ COPY src ./src
 RUN npm run build && node scripts/image-packages.mjs /image
 
 # slim rather than alpine: the store's native part comes ready-built for glibc on every processor, for musl on one
-FROM node:20-slim
+FROM node:24-slim
 # for script checks and watches what Consul's image has, and a first process that clears away what they leave behind
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates curl jq tini && rm -rf /var/lib/apt/lists/*
 RUN groupadd --system kvorum && useradd --system --gid kvorum --no-create-home kvorum \

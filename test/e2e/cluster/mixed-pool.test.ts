@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import { health, holdKey, isHeld, statuses } from "../../support/catalog.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { untilCounted } from "../../support/metrics.ts";
-import { cannotRun, ranOtherwise } from "../../support/missing.ts";
+import { cannotRun } from "../../support/missing.ts";
 import { missingForNetworks, Network } from "../../support/network.ts";
 import { removeFolder, scratchFolder } from "../../support/processes.ts";
 import { PROGRAM, peer } from "../../support/programs.ts";
@@ -255,8 +255,7 @@ describe("a pool of Kvorum's agents, real Consul agents and a real serf agent, e
   });
 
   story("loses nobody while a fifth of all packets is lost, and everybody hears of events", async () => {
-    const how = pool.network.lose(0.2);
-    if (how === "iptables") ranOtherwise("sch_netem in the kernel, for packet loss by tc: iptables dropped packets at random instead");
+    pool.network.lose(0.2);
     const ours = (["s1", "s2", "s3", "k1"] as const).map((name) => pool.agent(name));
     await untilCounted(ours, "memberlist.probeNode", 8);
     // each is told some four times by each, of which one in forty hears none at such a loss: of five events nobody misses all

@@ -57,7 +57,7 @@ describe("the entrypoint of the image", () => {
   });
 
   it("runs the agent as the user it is told, who gets the folders, or as who started the container", (t: TestContext) => {
-    if (process.getuid?.() !== 0) return cannotRun(t, "root (users of the image)", { installable: false });
+    if (process.getuid?.() !== 0) return cannotRun(t, "root (users of the image)");
     chmodSync(folder, 0o755);
     const whoami = join(folder, "whoami");
     writeFileSync(whoami, "#!/bin/sh\nid -u; id -g; id -G\n", { mode: 0o755 });
@@ -68,7 +68,7 @@ describe("the entrypoint of the image", () => {
   });
 
   it("lets that user have ports below 1024 when it is told to", (t: TestContext) => {
-    if (process.getuid?.() !== 0) return cannotRun(t, "root (users of the image)", { installable: false });
+    if (process.getuid?.() !== 0) return cannotRun(t, "root (users of the image)");
     const capabilities = join(folder, "capabilities");
     writeFileSync(capabilities, "#!/bin/sh\ngrep CapEff /proc/self/status\n", { mode: 0o755 });
     const env = { KVORUM_PROGRAM: capabilities, CONSUL_UID: "7001" };

@@ -23,7 +23,7 @@ function contextBelow(folder: string): string {
   const [, ...stages] = textOf("Dockerfile").split(/^(?=FROM )/m);
   const [, last] = stages;
   assert(stages.length === 2 && last !== undefined, "the Dockerfile has two stages");
-  writeFileSync(join(context, "Dockerfile"), `FROM node:20-slim AS build\nCOPY . /kvorum\nCOPY packages /image\n${last}`);
+  writeFileSync(join(context, "Dockerfile"), `FROM node:24-slim AS build\nCOPY . /kvorum\nCOPY packages /image\n${last}`);
   return context;
 }
 
@@ -40,7 +40,7 @@ describe("the container image", { timeout: 400_000 }, () => {
     assert(host !== undefined);
     daemon = new Daemon({ ...host, name: "h1", folder: join(folder, "h1") });
     await daemon.start();
-    await daemon.docker("import", baseImageArchive(join(folder, "base")), "node:20-slim");
+    await daemon.docker("import", baseImageArchive(join(folder, "base")), "node:24-slim");
     await daemon.docker("build", "-q", "-t", "kvorum:check", contextBelow(folder));
   });
   after(async () => {

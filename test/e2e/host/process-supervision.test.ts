@@ -103,7 +103,7 @@ describe("supervision of process tasks", () => {
   };
   for (const [name, launch] of Object.entries(escapes)) {
     it(`kills a descendant that ${name}, both on stop and when the main process exits`, async (t) => {
-      if (!isLinux) return cannotRun(t, "Linux (tracking descendants)", { installable: false });
+      if (!isLinux) return cannotRun(t, "Linux (tracking descendants)");
       const [stopped, crashed] = [shell(`${launch} sleep 1000`, { StopGracePeriod: 0.1 * SECOND_NS }), shell(`${launch} sleep 1000`)];
       const [first, second] = (await Promise.all([stopped, crashed].map(firstLine))).map(Number);
       assert(first !== undefined && second !== undefined);
@@ -123,7 +123,7 @@ describe("supervision of process tasks", () => {
   });
 
   it("applies ulimits, and fails the task if they are invalid", async (t) => {
-    if (!existsSync("/usr/bin/prlimit")) return cannotRun(t, "prlimit (ulimits of processes)", { installable: false });
+    if (!existsSync("/usr/bin/prlimit")) return cannotRun(t, "prlimit (ulimits of processes)");
     assert.equal(await outputOf(shell("ulimit -Sn; ulimit -Hn", { Ulimits: [{ Name: "nofile", Soft: 64, Hard: 128 }] })), "64\n128\n");
     const { error } = await servers.ended(shell("true", { Ulimits: [{ Name: "nofile", Soft: 128, Hard: 64 }] }).id);
     assert.match(error, /Cannot apply the task's ulimits and capabilities: prlimit/);

@@ -207,7 +207,7 @@ describe("tasks as plain processes", () => {
       cannotRun(t, "root (processes as other users)");
       return;
     }
-    if ((await new RealLimitedGroups().checkLimits()) !== undefined) return cannotRun(t, "cgroups (limits of processes)", { installable: false });
+    if ((await new RealLimitedGroups().checkLimits()) !== undefined) return cannotRun(t, "cgroups (limits of processes)");
     await on(async (servers) => {
       const limits = { Resources: { Limits: { MemoryBytes: 50 * 1024 * 1024, NanoCPUs: 5e8, Pids: 20 } }, ForceUpdate: 0 };
       const one = script("id -u; id -g; echo $HOME; sleep 1000", { User: "nobody" });

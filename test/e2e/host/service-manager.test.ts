@@ -45,7 +45,7 @@ describe("under systemd", { timeout: 120_000 }, () => {
   }
 
   it("an agent says itself that it is ready, reads its configuration anew, and stops; what it starts does not speak for it", async (t) => {
-    if (!isThere(PYTHON)) return cannotRun(t, "python3 (telling systemd)", { installable: false });
+    if (!isThere(PYTHON)) return cannotRun(t, "python3 (telling systemd)");
     const { socket, heard } = await listen("agent", t);
     const [address, told, file] = [`${await freeLoopback()}.1`, join(folder, "told"), join(folder, "agent.json")];
     const checks = [{ name: "env", args: ["sh", "-c", `env > ${told}.new; mv ${told}.new ${told}`], interval: "100ms" }];
@@ -74,7 +74,7 @@ describe("under systemd", { timeout: 120_000 }, () => {
   });
 
   it("notifies an abstract socket without systemd-notify", async (t) => {
-    if (!isThere(PYTHON)) return cannotRun(t, "python3 (telling systemd)", { installable: false });
+    if (!isThere(PYTHON)) return cannotRun(t, "python3 (telling systemd)");
     const { socket, heard } = await listen("abstract", t, "@");
     const env = { PATH: "/nowhere", NOTIFY_SOCKET: socket, LANG: "C" };
     const manager = new ServiceManager(env, assert.ifError);
@@ -100,7 +100,7 @@ describe("under systemd", { timeout: 120_000 }, () => {
   });
 
   it("the unit is one that systemd takes", (t) => {
-    if (!isThere("systemd-analyze")) return cannotRun(t, "systemd-analyze (the unit)", { installable: false });
+    if (!isThere("systemd-analyze")) return cannotRun(t, "systemd-analyze (the unit)");
     const { stderr } = spawnSync("systemd-analyze", ["verify", ...["kvorum.service", "kvorum-tasks.service"].map((unit) => join(ROOT, "packaging", unit))], {
       encoding: "utf8",
     });

@@ -58,7 +58,7 @@ describe("a release", () => {
   });
 
   it("contains no build scripts or native modules for another C library", (t) => {
-    if (!existsSync("/usr/bin/dpkg-deb")) return cannotRun(t, "dpkg-deb (the Debian package)", { installable: false });
+    if (!existsSync("/usr/bin/dpkg-deb")) return cannotRun(t, "dpkg-deb (the Debian package)");
     const modules = execFileSync("dpkg-deb", ["--contents", made(".deb")], { encoding: "utf8" })
       .split("\n")
       .filter((line) => line.includes("/node_modules/"));
@@ -70,7 +70,7 @@ describe("a release", () => {
   });
 
   it("installs on a Debian without Node, and goes again", (t) => {
-    if (missingForDebian !== undefined) return cannotRun(t, `${missingForDebian} (installing the package for Debian)`, { installable: false });
+    if (missingForDebian !== undefined) return cannotRun(t, `${missingForDebian} (installing the package for Debian)`);
     const root = join(folder, "root");
     const inside = (...words: readonly string[]): string => execFileSync("chroot", [root, ...words], { encoding: "utf8", env: { PATH: "/usr/sbin:/usr/bin" } });
     putDebian(root, ["passwd", "libstdc++6"]);

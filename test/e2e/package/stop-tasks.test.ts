@@ -13,7 +13,7 @@ import { Servers, task } from "../../unit/agent/tasks/servers.ts";
 
 describe("the script that stops process tasks at shutdown", () => {
   it("uses each task's own stop signal and grace period", async (t) => {
-    if (process.platform !== "linux") return cannotRun(t, "Linux (the systemd units)", { installable: false });
+    if (process.platform !== "linux") return cannotRun(t, "Linux (the systemd units)");
     const data = scratchFolder("shutdown");
     t.after(() => removeFolder(data));
     const script = (traps: string): readonly string[] => ["sh", "-c", `${traps}; echo ready; while :; do sleep 0.1; done`];

@@ -53,7 +53,7 @@ describe("the web pages", { timeout: 180_000 }, () => {
 
   async function open(t: TestContext, path: string, options: BrowserContextOptions = {}): Promise<Page | undefined> {
     if (browser === undefined) {
-      cannotRun(t, "Chromium, to look at the web pages", { installable: false });
+      cannotRun(t, "Chromium, to look at the web pages");
       return undefined;
     }
     page = await (await browser.newContext({ locale: "en-US", ...options })).newPage();

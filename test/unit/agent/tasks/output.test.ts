@@ -38,7 +38,7 @@ describe("the file that a process writes to", () => {
   };
 
   it("loses nothing of a program that writes without a pause", async (t) => {
-    if (!canCollapse) return cannotRun(t, "a file system that takes away the beginning of a file, and the package koffi", { installable: false });
+    if (!canCollapse) return cannotRun(t, "a file system that takes away the beginning of a file, and the package koffi");
     const file = new StreamFile({ clock: new HandClock(), files: new RealGrowingFiles() }, path);
     const output = openSync(path, "a");
     writeFileSync(`${path}.all`, all);
@@ -65,8 +65,7 @@ describe("the file that a process writes to", () => {
         appendFileSync(path, all.subarray(written, written + bytes));
         written += bytes;
       };
-      if (way === "its beginning is taken away" && !canCollapse)
-        return cannotRun(t, "a file system that takes away the beginning of a file", { installable: false });
+      if (way === "its beginning is taken away" && !canCollapse) return cannotRun(t, "a file system that takes away the beginning of a file");
       // The program writes while the file is copied.
       const fallocate = async (): Promise<number> => {
         write(100_001);

@@ -21,7 +21,7 @@ describe("system calls", () => {
     ["[::]", "::1"],
   ] as const) {
     it(`an answer by UDP of a socket at ${everywhere} leaves from ${asked} when that was asked (RFC 2181 §4)`, async (t) => {
-      if (calls === undefined) return cannotRun(t, "Linux with the package koffi", { installable: false });
+      if (calls === undefined) return cannotRun(t, "Linux with the package koffi");
       const client = dgram.createSocket(asked.includes(":") ? "udp6" : "udp4");
       after(() => client.close());
       client.bind(0, asked.includes(":") ? "::1" : "127.0.0.1");
@@ -49,7 +49,7 @@ describe("system calls", () => {
   }
 
   it("an address that is taken is told of", async (t) => {
-    if (calls === undefined) return cannotRun(t, "Linux with the package koffi", { installable: false });
+    if (calls === undefined) return cannotRun(t, "Linux with the package koffi");
     const other = dgram.createSocket("udp4").bind(0, "127.0.0.1");
     after(() => other.close());
     await once(other, "listening");
@@ -61,7 +61,7 @@ describe("system calls", () => {
   });
 
   it("an idle connection is given up after five minutes without an answer, not earlier", async (t) => {
-    if (calls === undefined) return cannotRun(t, "Linux with the package koffi", { installable: false });
+    if (calls === undefined) return cannotRun(t, "Linux with the package koffi");
     const { default: koffi } = await import("koffi");
     const getsockopt = koffi.load(null).func("int getsockopt(int, int, int, void *, void *)");
     const server = createServer().listen(0, "127.0.0.1");

@@ -23,7 +23,7 @@ describe("UnixSender", () => {
   after(() => removeFolder(folder));
 
   it("reaches a receiver as soon as it is there, and tells once that it is not", async (t) => {
-    if ((await systemCalls()) === undefined) return cannotRun(t, "Linux with the package koffi", { installable: false });
+    if ((await systemCalls()) === undefined) return cannotRun(t, "Linux with the package koffi");
     const warnings: string[] = [];
     const logger = { warn: (message: string) => void warnings.push(message) } as unknown as Logger;
     const path = join(folder, "dsd.socket");

@@ -9,7 +9,7 @@ import { cannotRun } from "../../../support/missing.ts";
 import { until } from "../../../support/until.ts";
 
 it("lockFolder takes over from a holder that has ended and was not yet asked after", async (t) => {
-  if (process.platform !== "linux") return cannotRun(t, "Linux, for /proc", { installable: false });
+  if (process.platform !== "linux") return cannotRun(t, "Linux, for /proc");
   const folder = mkdtempSync(join(tmpdir(), "kvorum-lock-"));
   const parent = spawn("sh", ["-c", "true & exec sleep 60"]); // sleep never asks after its child
   try {

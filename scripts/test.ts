@@ -1,0 +1,100 @@
+// Runs the tests. See test/README.md.
+//
+//   npm test         [-- [--name PATTERN] [WORD …]]
+//   npm run test:e2e [-- [--name PATTERN] [WORD …]]
+import { appendFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import { dirname } from "node:path";
+import { parseArgs } from "node:util";
+import { findTestFiles, getSuite, type Job, planJobs } from "./test/jobs.ts";
+import { type JobResult, runJob, type TestResult } from "./test/run-job.ts";
+
+const ROOT = dirname(import.meta.dirname);
+
+const { values: options, positionals: words } = parseArgs({
+  options: { e2e: { type: "boolean" }, name: { type: "string" }, jobs: { type: "string" } },
+  allowPositionals: true,
+});
+const suite = options.e2e ? "e2e" : "unit";
+// One more job than cores, since jobs also wait for timers, disks and other processes.
+const concurrency = Number(options.jobs ?? Math.min(availableParallelism() + 1, 8));
+
+const files = findTestFiles(ROOT).filter((file) => getSuite(file) === suite && words.every((word) => file.includes(word)));
+if (files.length === 0 || !(concurrency >= 1)) {
+  const problem = `No ${suite} test file has all of these in its path: ${words.join(" ")}`;
+  console.error(files.length === 0 ? problem : "--jobs must be a positive number");
+  process.exit(2);
+}
+
+const started = performance.now();
+const results = await runJobs(planJobs(files), concurrency);
+const flaky: string[] = [];
+if (suite === "e2e" && process.env["CI"] === "true") await retryFailedJobs();
+process.exitCode = printSummary() ? 0 : 1;
+
+async function runJobs(jobs: readonly Job[], limit: number): Promise<JobResult[]> {
+  const finished: JobResult[] = [];
+  const queue = jobs.values();
+  const work = async (): Promise<void> => {
+    for (const job of queue) {
+      const result = await runJob(ROOT, job, options.name);
+      printJob(result);
+      finished.push(result);
+    }
+  };
+  await Promise.all(Array.from({ length: limit }, work));
+  return finished;
+}
+
+/** Runs each failed file once more, alone. Tests that pass only then are reported as flaky. */
+async function retryFailedJobs(): Promise<void> {
+  for (const [at, first] of results.entries()) {
+    const failures = select([first], "failed");
+    if (failures.length === 0) continue;
+    console.log(`Retrying ${first.job.name}`);
+    const [second = first] = await runJobs([first.job], 1);
+    results[at] = second;
+    // The run has failed, so further retries would only delay the report.
+    if (select([second], "failed").length > 0) return;
+    flaky.push(...failures.map(({ name }) => `${first.job.name}: ${name}`));
+  }
+}
+
+function printJob(result: JobResult): void {
+  const { job, tests, output, seconds } = result;
+  const failures = select([result], "failed");
+  const status = failures.length === 0 ? "ok  " : "FAIL";
+  console.log(`${status} ${job.name} (${tests.length} tests, ${seconds.toFixed(1)} s)`);
+  for (const { name, detail } of failures) {
+    console.log(`\n  FAILED: ${name}\n${detail.replace(/^/gm, "    ")}\n`);
+  }
+  if (output !== "") console.log(output.trimEnd().replace(/^/gm, "  | "));
+}
+
+/** Returns whether the run succeeded. */
+function printSummary(): boolean {
+  const [passed, failed, skipped] = [select(results, "passed"), select(results, "failed"), select(results, "skipped")];
+  console.log(`\nFinished in ${((performance.now() - started) / 1000).toFixed(0)} s`);
+  for (const reason of new Set(skipped.map(({ detail }) => detail))) {
+    const count = skipped.filter(({ detail }) => detail === reason).length;
+    console.log(`SKIPPED ${count}: ${reason}`);
+  }
+  for (const test of flaky) console.log(`FLAKY ${test}`);
+  for (const result of results) {
+    for (const { name } of select([result], "failed")) {
+      console.log(`FAILED ${result.job.name}: ${name}`);
+    }
+  }
+  const hasForbiddenSkips = skipped.length > 0 && process.env["KVORUM_TEST_COMPLETE"] === "1";
+  if (hasForbiddenSkips) console.log("KVORUM_TEST_COMPLETE=1 does not allow skipped tests");
+
+  const counts = `${passed.length} passed, ${failed.length} failed, ${skipped.length} skipped`;
+  console.log(`${suite}: ${counts}`);
+  const countsFile = process.env["KVORUM_TEST_COUNTS"];
+  if (countsFile !== undefined) appendFileSync(countsFile, `${counts}\n`);
+  return failed.length === 0 && !hasForbiddenSkips;
+}
+
+function select(jobs: readonly JobResult[], status: TestResult["status"]): TestResult[] {
+  return jobs.flatMap(({ tests }) => tests.filter((test) => test.status === status));
+}

@@ -1,0 +1,55 @@
+// Finds the test files and groups them into jobs. Each job runs in a process of its own.
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+
+export type Suite = "unit" | "e2e";
+
+export interface Job {
+  readonly name: string;
+  readonly suite: Suite;
+  /** Paths relative to the repository. */
+  readonly files: readonly string[];
+}
+
+const E2E_DIRECTORIES = ["test/e2e/", "test/conformance/"];
+
+/** Loading the source takes seconds, so the unit tests of a module share a process. */
+const MAX_FILES_PER_JOB = 30;
+
+/** The longest jobs start first, so that none of them runs alone at the end. */
+const START_FIRST = ["test/conformance/", "test/e2e/docker/", "test/sim", "test/unit/orchestrator"];
+
+export function findTestFiles(root: string): string[] {
+  return readdirSync(join(root, "test"), { recursive: true, encoding: "utf8" })
+    .filter((path) => path.endsWith(".test.ts"))
+    .map((path) => `test/${path}`)
+    .sort();
+}
+
+export function getSuite(file: string): Suite {
+  return E2E_DIRECTORIES.some((directory) => file.startsWith(directory)) ? "e2e" : "unit";
+}
+
+export function planJobs(files: readonly string[]): Job[] {
+  const groups = new Map<string, string[]>();
+  for (const file of files) {
+    const isShared = file.startsWith("test/unit/") || file.startsWith("test/architecture/");
+    const directories = file.split("/").slice(0, -1);
+    const name = isShared ? directories.slice(0, 4).join("/") : file;
+    groups.set(name, [...(groups.get(name) ?? []), file]);
+  }
+  const jobs = [...groups].flatMap(([name, members]) => {
+    const count = Math.ceil(members.length / MAX_FILES_PER_JOB);
+    return Array.from({ length: count }, (_, part) => ({
+      name,
+      suite: getSuite(name),
+      files: members.filter((_file, at) => at % count === part),
+    }));
+  });
+  return jobs.sort((a, b) => getPriority(b) - getPriority(a));
+}
+
+function getPriority(job: Job): number {
+  const position = START_FIRST.findIndex((prefix) => job.name.startsWith(prefix));
+  return position < 0 ? 0 : START_FIRST.length - position;
+}

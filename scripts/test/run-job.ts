@@ -1,0 +1,63 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Job } from "./jobs.ts";
+
+/** Ends a job that hangs. Far above the time that any job needs, even on a busy machine. */
+const JOB_TIMEOUT_MS = 15 * 60_000;
+/** Time for the exit handlers of a timed-out job to stop the programs that it started. */
+const KILL_DELAY_MS = 30_000;
+
+export interface TestResult {
+  readonly name: string;
+  readonly status: "passed" | "failed" | "skipped";
+  /** The error, or the reason for skipping. */
+  readonly detail: string;
+}
+
+export interface JobResult {
+  readonly job: Job;
+  readonly tests: readonly TestResult[];
+  /** Whatever the process wrote to stdout and stderr. */
+  readonly output: string;
+  readonly seconds: number;
+}
+
+/** Runs the files of a job through tsx. A crash or a timeout is reported as a failed test. */
+export async function runJob(root: string, job: Job, namePattern?: string): Promise<JobResult> {
+  const started = performance.now();
+  const directory = mkdtempSync(join(tmpdir(), "kvorum-test-"));
+  const [resultsFile, outputFile] = [join(directory, "results"), join(directory, "output")];
+  writeFileSync(resultsFile, "");
+  const args = [
+    "--import=tsx",
+    `--test-reporter=${join(import.meta.dirname, "reporter.mjs")}`,
+    `--test-reporter-destination=${resultsFile}`,
+    ...(namePattern === undefined ? [] : [`--test-name-pattern=${namePattern}`]),
+    join(import.meta.dirname, "load.ts"),
+    ...job.files,
+  ];
+  const outputFd = openSync(outputFile, "a");
+  const child = spawn(process.execPath, args, {
+    cwd: root,
+    stdio: ["ignore", outputFd, outputFd],
+    env: { ...process.env, NODE_OPTIONS: "" },
+    timeout: JOB_TIMEOUT_MS,
+  });
+  closeSync(outputFd);
+  const killTimer = setTimeout(() => child.kill("SIGKILL"), JOB_TIMEOUT_MS + KILL_DELAY_MS);
+  const [code, signal] = await once(child, "exit");
+  clearTimeout(killTimer);
+
+  const completeLines = readFileSync(resultsFile, "utf8").split("\n").slice(0, -1);
+  const tests = completeLines.map((line): TestResult => JSON.parse(line));
+  const output = readFileSync(outputFile, "utf8");
+  rmSync(directory, { recursive: true });
+  if (child.killed || (code !== 0 && !tests.some(({ status }) => status === "failed"))) {
+    const detail = child.killed ? "timed out" : `exited with ${signal ?? `status ${code}`}`;
+    tests.push({ name: job.name, status: "failed", detail });
+  }
+  return { job, tests, output, seconds: (performance.now() - started) / 1000 };
+}

@@ -1,7 +1,7 @@
 import dgram from "node:dgram";
 import net from "node:net";
 import type { ServerProcess } from "../../test/support/server-process.ts";
-import { packetOf } from "../../test/unit/api/dns/asking.ts";
+import { encodeTestQuery } from "../../test/unit/api/dns/client.ts";
 import { alternate, type Bench, withClusters } from "./contestants.ts";
 
 const PORT = 8600;
@@ -24,14 +24,14 @@ interface Kind {
 }
 
 const KINDS: readonly Kind[] = [
-  { name: "A, service of 3", questions: [packetOf("A web.service.consul")] },
-  { name: "SRV, service of 3", questions: [packetOf("SRV web.service.consul edns=1232")] },
-  { name: "SRV, service of 40", questions: [packetOf("SRV many.service.consul edns=4096")] },
-  { name: "A, node", questions: [packetOf("A web-1.node.consul")] },
-  { name: "A, not there", questions: [packetOf("A nosuch.service.consul")] },
-  { name: "A, prepared query of 3", questions: [packetOf("A web.query.consul")] },
-  { name: "A, .addr", questions: [packetOf("A 0a000001.addr.consul")] },
-  { name: "PTR", questions: [packetOf("PTR 1.3.0.10.in-addr.arpa")] },
+  { name: "A, service of 3", questions: [encodeTestQuery("A web.service.consul")] },
+  { name: "SRV, service of 3", questions: [encodeTestQuery("SRV web.service.consul edns=1232")] },
+  { name: "SRV, service of 40", questions: [encodeTestQuery("SRV many.service.consul edns=4096")] },
+  { name: "A, node", questions: [encodeTestQuery("A web-1.node.consul")] },
+  { name: "A, not there", questions: [encodeTestQuery("A nosuch.service.consul")] },
+  { name: "A, prepared query of 3", questions: [encodeTestQuery("A web.query.consul")] },
+  { name: "A, .addr", questions: [encodeTestQuery("A 0a000001.addr.consul")] },
+  { name: "PTR", questions: [encodeTestQuery("PTR 1.3.0.10.in-addr.arpa")] },
   { name: "A, service of 3, written in another case each time", questions: differing(DIFFERENT, (n) => `A ${cased("web.service.consul", n)}`) },
   { name: "A, another of 10,000 services each time", questions: differing(MANY_NAMES, (n) => `A s${n}.service.consul`) },
   { name: "SRV, another of 10,000 services each time", questions: differing(MANY_NAMES, (n) => `SRV s${n}.service.consul edns=1232`) },
@@ -60,7 +60,7 @@ export async function benchDns(bench: Bench): Promise<void> {
     }
     for (const [name, question] of TCP_KINDS) {
       await alternate(bench.rounds, standings, async (standing) => {
-        const { perSecond, processorUs } = await overTcp(await standing.leader(), packetOf(question), bench.seconds);
+        const { perSecond, processorUs } = await overTcp(await standing.leader(), encodeTestQuery(question), bench.seconds);
         bench.figures.add(standing.at, `DNS: ${name}, over ${TCP_CONNECTIONS} TCP connections`, "a second", "more", perSecond);
         bench.figures.add(standing.at, `DNS: ${name}, over ${TCP_CONNECTIONS} TCP connections: processor time`, "µs", "less", processorUs);
       });
@@ -163,7 +163,7 @@ function rateOf(answered: number, ms: number, processorMs: number): Rate {
 }
 
 function differing(count: number, text: (n: number) => string): readonly Buffer[] {
-  return Array.from({ length: count }, (_, n) => packetOf(text(n)));
+  return Array.from({ length: count }, (_, n) => encodeTestQuery(text(n)));
 }
 
 /** The name with some letters large, by the bits of a number: resolvers ask so to know an answer as theirs. */

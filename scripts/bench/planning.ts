@@ -21,7 +21,7 @@ export async function benchPlanning({ figures, nodes }: Bench): Promise<void> {
   figures.add(0, `tasks placed on ${nodes} nodes by the planners alone`, "for a second of processor time", "more", tasks / (placedMs / 1000));
   const lost = new Set(Array.from({ length: Math.round(nodes / 10) }, (_, at) => `n${at * 10}`));
   const replacedMs = await processorMs(async () => {
-    for (const node of lost) swarm.sight(node, "failed");
+    for (const node of lost) swarm.setMemberStatus(node, "failed");
     await settled(swarm, () => placedOn(swarm, (node) => !lost.has(node)) === tasks);
   });
   figures.add(0, `tasks of ${lost.size} lost nodes placed anew`, "s of processor time", "less", replacedMs / 1000);

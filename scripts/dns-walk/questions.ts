@@ -42,7 +42,7 @@ export interface Asking {
   readonly ingress: boolean;
 }
 
-/** Questions at random for what is in the catalog and what is not, as `test/unit/api/dns/asking.ts` reads them. */
+/** Questions at random for what is in the catalog and what is not, as `test/unit/api/dns/client.ts` reads them. */
 export function questionOf(rng: Rng, catalog: WalkCatalog, { domains, ingress }: Asking): string {
   const kind = rng.below(20);
   if (kind === 0) return `raw ${broken(rng, wire(rng, rng.pick(TYPES), nameOf(rng, catalog, { domains, ingress })))}${rng.below(4) === 0 ? " tcp" : ""}`;

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { Heard } from "../../test/unit/api/dns/asking.ts";
+import type { TestDnsResponse } from "../../test/unit/api/dns/client.ts";
 import type { DnsAgent } from "../../test/unit/api/dns/recording.ts";
 
 export interface Difference {
@@ -19,7 +19,7 @@ const KEPT_MS = 1_100;
 class Union {
   readonly #parts = new Map<string, Set<string>>();
 
-  add(heard: Heard | null): void {
+  add(heard: TestDnsResponse | null): void {
     if (heard === null) return this.#note("head", "silence");
     this.#note("head", heard.head);
     this.#note("question", heard.question.join());
@@ -75,7 +75,7 @@ export class Sides {
     this.differences.push({ question, ours: JSON.stringify(ours.parts), theirs: JSON.stringify(theirs.parts) });
   }
 
-  async #heard(side: DnsAgent, question: string): Promise<Heard | null> {
+  async #heard(side: DnsAgent, question: string): Promise<TestDnsResponse | null> {
     try {
       return await side.answer(question, PATIENCE_MS);
     } catch (error) {

@@ -4,7 +4,7 @@ import type { SerialQueue } from "../lib/util/serial-queue.ts";
 import { type Admission, type Admitted, type ClusterRow, type NodeRole, type NodeRow, newSwarmId, type SwarmChange } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { SwarmView } from "../server/state/index.ts";
-import { maxAdmissionsAtOnce, maxWaitingAdmissions } from "./limits.ts";
+import { MAX_ADMISSION_BATCH, MAX_WAITING_ADMISSIONS } from "./limits.ts";
 import { statusCodeOf } from "./plan/index.ts";
 
 type NewRow = Omit<NodeRow, "createIndex" | "modifyIndex" | "createdAt" | "updatedAt">;
@@ -14,28 +14,37 @@ interface Decision {
   readonly changes: readonly SwarmChange[];
 }
 
-interface Waiting {
+interface PendingAdmission {
   readonly admission: Admission;
   readonly settle: (admitted: Admitted) => void;
   readonly fail: (error: unknown) => void;
 }
 
-/** Makes agents nodes of the cluster: one write at a time, and those that come meanwhile go into the next one together. */
+/**
+ * Admits agents as cluster nodes. Only one write is in flight; requests that arrive meanwhile are
+ * batched into the next.
+ */
 export class Admissions {
   readonly #context: OrchestratorContext;
   readonly #writes: Pick<SerialQueue, "run">;
-  #waiting: Waiting[] = [];
+  #waiting: PendingAdmission[] = [];
   #writing = false;
 
-  /** `writes`: what is written between other requests, each checked against what stands in the store. */
+  /**
+   * `writes` serializes admissions with other write requests, so each is validated against the
+   * current store.
+   */
   constructor(context: OrchestratorContext, writes: Pick<SerialQueue, "run">) {
     this.#context = context;
     this.#writes = writes;
   }
 
-  /** Finds the node that an agent is, or makes it one. Rejects as `admit` does, and with `too-many-requests`. */
+  /**
+   * Returns the agent's existing node or creates one. Rejects like `admit`, or with
+   * `too-many-requests`.
+   */
   take(admission: Admission): Promise<Admitted> {
-    if (this.#waiting.length >= maxWaitingAdmissions) return Promise.reject(new KvorumError("too-many-requests", "Too many nodes join at a time"));
+    if (this.#waiting.length >= MAX_WAITING_ADMISSIONS) return Promise.reject(new KvorumError("too-many-requests", "Too many concurrent join requests; try again later"));
     return new Promise((settle, fail) => {
       this.#waiting.push({ admission, settle, fail });
       if (!this.#writing) void this.#write();
@@ -48,7 +57,7 @@ export class Admissions {
       let batch = this.#waiting;
       try {
         await this.#writes.run(async () => {
-          batch = this.#waiting.splice(0, maxAdmissionsAtOnce);
+          batch = this.#waiting.splice(0, MAX_ADMISSION_BATCH);
           await this.#admit(batch);
         });
       } catch (error) {
@@ -59,12 +68,12 @@ export class Admissions {
     this.#writing = false;
   }
 
-  /** Those that agents of one id ask for are decided one after the other. */
-  async #admit(batch: readonly Waiting[]): Promise<void> {
+  /** Admits a batch. Further requests with the same agent ID are deferred to a later batch. */
+  async #admit(batch: readonly PendingAdmission[]): Promise<void> {
     const view = this.#context.view();
-    const nodes = nodesOfAgents(view, new Set(batch.map(({ admission }) => admission.agentId)));
+    const nodes = groupNodesByAgent(view, new Set(batch.map(({ admission }) => admission.agentId)));
     const agents = new Set<string>();
-    const decided: (Waiting & Decision)[] = [];
+    const decided: (PendingAdmission & Decision)[] = [];
     for (const waiting of batch) {
       const { agentId } = waiting.admission;
       if (agents.has(agentId)) this.#waiting.push(waiting);
@@ -78,26 +87,29 @@ export class Admissions {
       }
     }
     try {
-      await write(this.#context, [...decided.flatMap(({ changes }) => changes), ...welcomeBack(view, decided)]);
+      await write(this.#context, [...decided.flatMap(({ changes }) => changes), ...unbanAgents(view, decided)]);
     } catch (error) {
       for (const { fail } of decided) fail(error);
       return;
     }
     const after = this.#context.view();
-    const managers = managersOf(after);
-    for (const { node, settle } of decided) settle(admittedAs(this.#context, after, { node, managers }));
+    const managers = listManagers(after);
+    for (const { node, settle } of decided) settle(buildAdmissionResult(this.#context, after, { node, managers }));
   }
 }
 
 /**
- * Makes one agent a node of the cluster, or finds the node that it is. Rejects with `permission-denied` for a wrong secret and for an agent whose node was removed,
- * with `unavailable` while the cluster is not ready for it.
+ * Admits one agent as a node, or returns its existing node. Rejects with `permission-denied` if the
+ * secret is wrong or the node was removed, and with `unavailable` if the cluster is not ready.
  */
 export function admit(context: OrchestratorContext, admission: Admission): Promise<Admitted> {
   return new Admissions(context, { run: (task) => task() }).take(admission);
 }
 
-/** `known`: what the same agent is or was. */
+/**
+ * Computes the node row and changes for a join request. `known` lists the agent's current and
+ * former nodes.
+ */
 function decide(
   context: OrchestratorContext,
   { view, known }: { readonly view: SwarmView; readonly known: readonly NodeRow[] },
@@ -105,23 +117,23 @@ function decide(
 ): Decision {
   const { cluster } = view;
   if (cluster === undefined) throw new KvorumError("unavailable", "The cluster is still starting");
-  const newcomer = admission.secret !== "";
-  const { role, agentName } = newcomer
-    ? { role: roleOfSecret(cluster, admission.secret), agentName: admission.agentName }
-    : asMember(context, cluster, admission);
-  if (newcomer) refuseTakenId(known, admission, role);
-  const own = newcomer ? undefined : known[0];
-  if (!newcomer && own === undefined && role === "manager" && cluster.restricted === true) requireVoter(context, admission);
-  if (own === undefined) {
+  const joinsWithToken = admission.secret !== "";
+  const { role, agentName } = joinsWithToken
+    ? { role: getRoleForSecret(cluster, admission.secret), agentName: admission.agentName }
+    : getMemberIdentity(context, cluster, admission);
+  if (joinsWithToken) rejectDuplicateAgentId(known, admission, role);
+  const existing = joinsWithToken ? undefined : known[0];
+  if (!joinsWithToken && existing === undefined && role === "manager" && cluster.restricted === true) requireVoter(context, admission);
+  if (existing === undefined) {
     const node = newNode(context, { ...admission, agentName }, role);
-    return { node, changes: [...known.map(({ id }) => removal(id)), { table: "nodes", seen: 0, put: node }] };
+    return { node, changes: [...known.map(({ id }) => buildNodeDeletion(id)), { table: "nodes", seen: 0, put: node }] };
   }
-  const node = { ...own, managerAddress: admission.managerAddress, status: statusAgain(own) };
-  const isSame = own.managerAddress === node.managerAddress && own.status === node.status;
-  return { node, changes: isSame ? [] : [{ table: "nodes", seen: own.modifyIndex, put: node }] };
+  const node = { ...existing, managerAddress: admission.managerAddress, status: resetNodeStatus(existing) };
+  const isSame = existing.managerAddress === node.managerAddress && existing.status === node.status;
+  return { node, changes: isSame ? [] : [{ table: "nodes", seen: existing.modifyIndex, put: node }] };
 }
 
-function admittedAs(
+function buildAdmissionResult(
   { datacenter }: OrchestratorContext,
   { cluster }: SwarmView,
   { node, managers }: { readonly node: NewRow; readonly managers: Admitted["managers"] },
@@ -129,19 +141,22 @@ function admittedAs(
   return { nodeId: node.id, role: node.spec.Role, cluster: { id: cluster?.id ?? "" }, datacenter, managers };
 }
 
-function roleOfSecret({ joinSecrets }: ClusterRow, secret: string): NodeRole {
+function getRoleForSecret({ joinSecrets }: ClusterRow, secret: string): NodeRole {
   if (sameSecret(secret, joinSecrets.manager)) return "manager";
   if (sameSecret(secret, joinSecrets.worker)) return "worker";
   throw new KvorumError("permission-denied", "A valid join token is necessary to join this cluster");
 }
 
-function sameSecret(given: string, wanted: string): boolean {
-  const [a, b] = [Buffer.from(given), Buffer.from(wanted)];
+function sameSecret(actual: string, expected: string): boolean {
+  const [a, b] = [Buffer.from(actual), Buffer.from(expected)];
   return a.length === b.length && timingSafeEqual(a, b);
 }
 
-/** The pool tells its name, not the caller: the name decides which tokens may speak for the node. */
-function asMember(context: OrchestratorContext, cluster: ClusterRow, { agentId }: Admission): { readonly role: NodeRole; readonly agentName: string } {
+/**
+ * Takes the name from the gossip pool instead of the caller, because the name determines which
+ * tokens may act for the node.
+ */
+function getMemberIdentity(context: OrchestratorContext, cluster: ClusterRow, { agentId }: Admission): { readonly role: NodeRole; readonly agentName: string } {
   if (cluster.removedAgents?.[agentId] !== undefined)
     throw new KvorumError("permission-denied", "This node was removed from the swarm: let it leave, then join with a token");
   const member = context.members().find(({ id, status }) => id === agentId && status === "alive");
@@ -155,14 +170,17 @@ function requireVoter(context: OrchestratorContext, { agentId }: Admission): voi
   throw new KvorumError("unavailable", "This server is not yet a voting member of the cluster");
 }
 
-function nodesOfAgents(view: SwarmView, agentIds: ReadonlySet<string>): ReadonlyMap<string, readonly NodeRow[]> {
+function groupNodesByAgent(view: SwarmView, agentIds: ReadonlySet<string>): ReadonlyMap<string, readonly NodeRow[]> {
   const found = new Map<string, NodeRow[]>();
   for (const [, node] of view.nodes.entries()) if (agentIds.has(node.agentId)) found.set(node.agentId, [...(found.get(node.agentId) ?? []), node]);
   return found;
 }
 
-/** An agent says itself who it is: a token must not let it take the place of a node that is at work, be it a copy of its data directory or worse. */
-function refuseTakenId(known: readonly NodeRow[], { agentId, address }: Admission, role: NodeRole): void {
+/**
+ * Rejects a join that would replace a running node. Agent IDs are self-reported, so a copied data
+ * directory or an attacker with a token could otherwise take over a node.
+ */
+function rejectDuplicateAgentId(known: readonly NodeRow[], { agentId, address }: Admission, role: NodeRole): void {
   const taken = known.find(({ status, spec }) => status.state === "ready" && (status.address !== address || (spec.Role === "manager" && role === "worker")));
   if (taken === undefined) return;
   throw new KvorumError(
@@ -185,18 +203,18 @@ function newNode({ platform }: OrchestratorContext, { agentId, agentName, addres
 }
 
 /** Clears an announced leave or stop: the agent has restarted since. */
-function statusAgain({ status }: NodeRow): NodeRow["status"] {
+function resetNodeStatus({ status }: NodeRow): NodeRow["status"] {
   const code = statusCodeOf(status);
   return code === "leaving" || code === "stopped" ? { state: "unknown", message: "", address: status.address } : status;
 }
 
-/** What the same agent was before it left. */
-function removal(id: string): SwarmChange {
+/** Builds the change that deletes the agent's former node. */
+function buildNodeDeletion(id: string): SwarmChange {
   return { table: "nodes", seen: undefined, delete: id };
 }
 
-/** Agents whose nodes were removed, and that have joined with a token since. */
-function welcomeBack({ cluster }: SwarmView, joined: readonly Waiting[]): readonly SwarmChange[] {
+/** Lifts the ban on removed agents that have rejoined with a token. */
+function unbanAgents({ cluster }: SwarmView, joined: readonly PendingAdmission[]): readonly SwarmChange[] {
   const ids = new Set(joined.map(({ admission }) => admission.agentId));
   const removed = Object.entries(cluster?.removedAgents ?? {});
   const left = removed.filter(([id]) => !ids.has(id));
@@ -210,7 +228,7 @@ async function write(context: OrchestratorContext, changes: readonly SwarmChange
   if (conflicts.length > 0) throw new KvorumError("unavailable", "The cluster changed meanwhile");
 }
 
-function managersOf(view: SwarmView): Admitted["managers"] {
+function listManagers(view: SwarmView): Admitted["managers"] {
   const managers: { nodeId: string; address: string }[] = [];
   for (const [, { id, spec, managerAddress = "" }] of view.nodes.entries())
     if (spec.Role === "manager" && managerAddress !== "") managers.push({ nodeId: id, address: managerAddress });

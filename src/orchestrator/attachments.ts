@@ -3,7 +3,7 @@ import { BadRequestError, KvorumError } from "../lib/util/errors.ts";
 import type { AttachedContainer } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { Controllers } from "./controllers.ts";
-import { maxReportTries } from "./limits.ts";
+import { MAX_REPORT_ATTEMPTS } from "./limits.ts";
 import { withoutTimes } from "./plan/index.ts";
 
 interface Request {
@@ -13,7 +13,7 @@ interface Request {
   readonly address: string;
 }
 
-/** Addresses of containers that are no tasks, on networks that allow it. */
+/** Allocates addresses for standalone containers on attachable networks. */
 export class Attachments {
   readonly #context: OrchestratorContext;
   readonly #controllers: Controllers;
@@ -23,42 +23,45 @@ export class Attachments {
     this.#controllers = controllers;
   }
 
-  /** Gives an address with its prefix length. Rejects with `bad-request` and a reason for the user. */
+  /**
+   * Allocates an address and returns it with its prefix length. Rejects with `bad-request` and a
+   * user-facing reason.
+   */
   async attach({ nodeId, networkId, address }: Request): Promise<string> {
     const network = this.#context.view().networks.get(networkId);
     if (network === undefined) throw new BadRequestError(`network ${networkId} not found`);
     const { Name, Attachable } = network.spec;
     if (!Attachable) throw new BadRequestError(`network ${Name} not manually attachable`);
     const { networks } = this.#controllers;
-    const given = address === "" ? networks.give(networkId) : { addresses: [networks.claim(networkId, address) ?? ""] };
-    if ("fault" in given) throw new BadRequestError(given.fault);
-    const [own = "", more] = given.addresses;
-    if (own === "") throw new BadRequestError(`address ${address} of network ${Name} is taken, or not one of its own`);
+    const allocation = address === "" ? networks.allocate(networkId) : { addresses: [networks.claim(networkId, address) ?? ""] };
+    if ("fault" in allocation) throw new BadRequestError(allocation.fault);
+    const [allocated = "", more] = allocation.addresses;
+    if (allocated === "") throw new BadRequestError(`address ${address} is already in use or is outside network ${Name}`);
     try {
       if (more !== undefined) throw new BadRequestError(`network ${Name} has IPv6, which only tasks of services can use`);
-      await this.#change(networkId, (containers) => [...containers, { nodeId, address: own }]);
-      return own;
+      await this.#change(networkId, (containers) => [...containers, { nodeId, address: allocated }]);
+      return allocated;
     } catch (error) {
-      networks.mark(networkId, given.addresses, false);
+      networks.mark(networkId, allocation.addresses, false);
       throw error;
     }
   }
 
-  /** Notes by which names others find a container. One that has given its address back has none. */
+  /** Records a container's DNS names. Does nothing if the container has released its address. */
   name({ names, ...request }: Request & { readonly names: readonly string[] }): Promise<void> {
-    return this.#change(request.networkId, (containers) => containers.map((other) => (isMeant(other, request) ? { ...other, names } : other)));
+    return this.#change(request.networkId, (containers) => containers.map((other) => (matchesRequest(other, request) ? { ...other, names } : other)));
   }
 
   detach(request: Request): Promise<void> {
-    return this.#change(request.networkId, (containers) => containers.filter((other) => !isMeant(other, request)));
+    return this.#change(request.networkId, (containers) => containers.filter((other) => !matchesRequest(other, request)));
   }
 
   async #change(id: string, change: (containers: readonly AttachedContainer[]) => readonly AttachedContainer[]): Promise<void> {
-    for (let tries = 0; tries < maxReportTries; tries++) {
+    for (let tries = 0; tries < MAX_REPORT_ATTEMPTS; tries++) {
       const view = this.#context.view();
       const network = view.networks.get(id);
       if (network === undefined) return;
-      // Those of a node that was removed will not be taken back by it.
+      // Drop the attachments of removed nodes, which will never release them.
       const containers = change((network.containers ?? []).filter(({ nodeId }) => view.nodes.get(nodeId) !== undefined));
       if (deepEqual(containers, network.containers ?? [])) return;
       const { containers: _, ...rest } = withoutTimes(network);
@@ -66,10 +69,10 @@ export class Attachments {
       const { conflicts } = await this.#context.write([{ table: "networks", seen: network.modifyIndex, put }], { whole: true });
       if (conflicts.length === 0) return;
     }
-    throw new KvorumError("unavailable", `Cannot write network ${id}: it keeps changing`);
+    throw new KvorumError("unavailable", `Failed to update network ${id}: too many concurrent changes`);
   }
 }
 
-function isMeant(container: AttachedContainer, { nodeId, address }: Request): boolean {
+function matchesRequest(container: AttachedContainer, { nodeId, address }: Request): boolean {
   return container.nodeId === nodeId && container.address.startsWith(`${address}/`);
 }

@@ -7,17 +7,20 @@ import { type StateStore, type SwarmView, WatchSet } from "../server/state/index
 const TABLES = ["services", "nodes", "secrets", "configs", "networks"] as const;
 type Attributes = Readonly<Record<string, string>>;
 
-/** Tells of each object of the cluster that is made, changed or removed from now on, in the turn in which this server has applied it. */
-export function followCluster(store: StateStore, tell: (event: ClusterEvent) => void): Disposable {
+/**
+ * Emits an event for each cluster object that is created, updated or removed, in the same tick in
+ * which this server applies the change.
+ */
+export function followCluster(store: StateStore, emit: (event: ClusterEvent) => void): Disposable {
   let before = store.swarm.view();
   return followTables(store, TABLES, (now) => {
     const changes = changesBetween(before, now);
     before = now;
-    for (const change of changes) tell(change);
+    for (const change of changes) emit(change);
   });
 }
 
-/** Calls with what there is now whenever a table has changed. */
+/** Calls `changed` with the current view whenever one of the tables changes. */
 export function followTables(store: StateStore, tables: readonly SwarmTable[], changed: (now: SwarmView) => void): Disposable {
   let armed: Disposable;
   const arm = (): void => {
@@ -33,14 +36,14 @@ export function followTables(store: StateStore, tables: readonly SwarmTable[], c
   return { [Symbol.dispose]: () => armed[Symbol.dispose]() };
 }
 
-/** What differs between two views, as `GET /events` tells it. */
+/** Returns the differences between two views as events for `GET /events`. */
 export function changesBetween(before: SwarmView, after: SwarmView): readonly ClusterEvent[] {
-  const nameOf = ({ spec }: { readonly spec: { readonly Name: string } }): string => spec.Name;
+  const getName = ({ spec }: { readonly spec: { readonly Name: string } }): string => spec.Name;
   return [
-    ...changes("secret", before.secrets, after.secrets, nameOf),
-    ...changes("config", before.configs, after.configs, nameOf),
-    ...changes("network", before.networks, after.networks, nameOf),
-    ...changes("service", before.services, after.services, nameOf, serviceChange),
+    ...changes("secret", before.secrets, after.secrets, getName),
+    ...changes("config", before.configs, after.configs, getName),
+    ...changes("network", before.networks, after.networks, getName),
+    ...changes("service", before.services, after.services, getName, serviceChange),
     ...changes("node", before.nodes, after.nodes, ({ description, agentName }) => description?.Hostname ?? agentName, nodeChange),
   ];
 }
@@ -49,8 +52,8 @@ function changes<R>(
   type: ClusterEvent["type"],
   before: FrozenTree<R>,
   after: FrozenTree<R>,
-  nameOf: (row: R) => string,
-  /** `undefined`: nobody has to hear of it. */
+  getName: (row: R) => string,
+  /** Returns `undefined` to suppress the event. */
   detail: (old: R, now: R) => Attributes | undefined = () => ({}),
 ): readonly ClusterEvent[] {
   const found: ClusterEvent[] = [];
@@ -59,7 +62,7 @@ function changes<R>(
     if (row === undefined) continue;
     const action = old === undefined ? "create" : now === undefined ? "remove" : "update";
     const details = old === undefined || now === undefined ? {} : detail(old, now);
-    if (details !== undefined) found.push({ type, action, id, attributes: { name: nameOf(row), ...details } });
+    if (details !== undefined) found.push({ type, action, id, attributes: { name: getName(row), ...details } });
   }
   return found;
 }
@@ -73,22 +76,25 @@ function serviceChange(old: ServiceRow, now: ServiceRow): Attributes {
   };
 }
 
-/** What nodes report of themselves is no event, as long as nobody has changed their specification. */
+/**
+ * Returns the attributes of a node update event, or `undefined` if neither the spec nor the state
+ * changed.
+ */
 function nodeChange(old: NodeRow, now: NodeRow): Attributes | undefined {
   const attributes = {
     ...changed("availability", old.spec.Availability, now.spec.Availability),
     ...changed("role", old.spec.Role, now.spec.Role),
-    ...changed("state", stateOf(old), stateOf(now)),
+    ...changed("state", getEventState(old), getEventState(now)),
   };
   return Object.keys(attributes).length === 0 && deepEqual(old.spec, now.spec) ? undefined : attributes;
 }
 
-/** One that is leaving is as good as down: as in Docker, that is told once. */
-function stateOf({ status }: NodeRow): string {
+/** Reports a disconnected node as down, so that a leave produces one event, as in Docker. */
+function getEventState({ status }: NodeRow): string {
   return status.state === "disconnected" ? "down" : status.state;
 }
 
-/** Both values of what differs; one that is empty is left out. */
+/** Returns the `.old` and `.new` attributes of a changed value, omitting an empty one. */
 function changed(name: string, old = "", now = ""): Attributes {
   if (old === now) return {};
   return { ...(now === "" ? {} : { [`${name}.new`]: now }), ...(old === "" ? {} : { [`${name}.old`]: old }) };

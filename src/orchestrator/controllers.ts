@@ -3,19 +3,21 @@ import { KvorumError, messageOf } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { SwarmChange } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
-import { maxPlanChanges, planRetryMs } from "./limits.ts";
-import { nextRunOf } from "./next-run.ts";
+import { MAX_PLAN_CHANGES, PLAN_RETRY_MS } from "./limits.ts";
+import { getNextRunTime } from "./next-run.ts";
 import { NodeWatch } from "./node-watch.ts";
-import { type AgentView, type Networks, NodePlanner, Planner } from "./plan/index.ts";
-import { Slices } from "./slices.ts";
+import { type AgentView, type NetworkAllocator, NodePlanner, Planner } from "./plan/index.ts";
+import { TimeSlicer } from "./time-slicer.ts";
 import { TaskIds } from "./task-ids.ts";
-import { Wake } from "./wake.ts";
+import { Waker } from "./waker.ts";
 
-/** What keeps nodes, services and tasks as they are asked for, while this server leads. */
+/**
+ * Reconciles nodes, services and tasks with their desired state while this server is the leader.
+ */
 export class Controllers {
   readonly #context: OrchestratorContext;
   readonly #ids: TaskIds;
-  /** Once it knows all there is. */
+  /** Set once the planner has loaded the full state. */
   #planner: Planner | undefined;
 
   constructor(context: OrchestratorContext) {
@@ -23,25 +25,25 @@ export class Controllers {
     this.#ids = new TaskIds(context.platform.random);
   }
 
-  /** Goes on from what stands in the store; ends with the scope. */
+  /** Starts reconciling from the stored state. Stops when the scope closes. */
   start(term: Scope): void {
     const { platform, logger } = this.#context;
-    const wake = new Wake(platform.clock);
+    const wake = new Waker(platform.clock);
     term.defer(() => (this.#planner = undefined));
     term.spawn("orchestrator", async (signal) => {
       signal.addEventListener("abort", wake.call);
       using nodes = new NodeWatch(this.#context, wake.call);
       const nodePlanner = new NodePlanner();
-      const silentAgents = (): ReadonlySet<string> => new Set([...this.#context.silentServers(), ...nodePlanner.absentAgents]);
-      const planner = new Planner({ newId: () => this.#ids.next(), nextRun: nextRunOf, silentAgents });
+      const silentAgents = (): ReadonlySet<string> => new Set([...this.#context.unresponsiveServers(), ...nodePlanner.absentAgents]);
+      const planner = new Planner({ newId: () => this.#ids.next(), nextRun: getNextRunTime, silentAgents });
       while (!signal.aborted) {
         using _store = this.#context.onceChanged(wake.call);
         try {
-          await this.#round(planner, nodePlanner, nodes, signal);
+          await this.#reconcile(planner, nodePlanner, nodes, signal);
         } catch (error) {
           if (signal.aborted || !(error instanceof KvorumError)) throw error;
-          logger.warn("Cannot write the plan; trying again", { error: messageOf(error) });
-          await pause(platform.clock, planRetryMs, signal);
+          logger.warn("Failed to write the plan; retrying", { error: messageOf(error) });
+          await pause(platform.clock, PLAN_RETRY_MS, signal);
           wake.call();
         }
         await wake.sleep(Math.min(planner.due - platform.clock.wall(), nodePlanner.due - platform.clock.now()));
@@ -49,29 +51,33 @@ export class Controllers {
     });
   }
 
-  /** Who gives addresses: the planner alone, so that none is given twice. Throws `unavailable` while it does not know all of them. */
-  get networks(): Networks {
+  /**
+   * The planner's address allocator, shared so that no address is allocated twice. Throws
+   * `unavailable` until the planner has loaded all allocations.
+   */
+  get networks(): NetworkAllocator {
     if (this.#planner === undefined) throw new KvorumError("unavailable", "The leader is not ready yet");
     return this.#planner.addresses;
   }
 
-  /** Looks at the store, decides, and writes, until there is nothing left to do. */
-  async #round(planner: Planner, nodePlanner: NodePlanner, nodes: NodeWatch, signal: AbortSignal): Promise<void> {
+  /** Reads the store, plans and writes changes until there is nothing left to do. */
+  async #reconcile(planner: Planner, nodePlanner: NodePlanner, nodes: NodeWatch, signal: AbortSignal): Promise<void> {
     const { clock } = this.#context.platform;
-    const slices = new Slices(clock);
+    const slices = new TimeSlicer(clock);
     while (!signal.aborted) {
       const view = this.#context.view();
       // A new leader reads every task here, which takes seconds in a large cluster.
-      await slices.through(untilAborted(planner.absorb(view), signal));
+      await slices.drive(untilAborted(planner.applyView(view), signal));
       if (signal.aborted) return;
       this.#planner = planner;
-      const findAgent = (id: string): AgentView | undefined => agentOf(nodes.members.get(id));
-      const changes: SwarmChange[] = [...nodePlanner.plan(nodes.look(view), { view, now: clock.now(), findAgent }), ...planner.networks()];
+      const findAgent = (id: string): AgentView | undefined => toAgentView(nodes.members.get(id));
+      const changes: SwarmChange[] = [...nodePlanner.plan(nodes.poll(view), { view, now: clock.now(), findAgent }), ...planner.networks()];
       const now = clock.wall();
       this.#ids.beginBatch();
-      // Services are planned on what nodes and networks are by then, not on what they were.
+      // Write node and network changes first, so that services are planned against the updated
+      // state.
       const first = changes.length > 0;
-      while (!first && changes.length < maxPlanChanges) {
+      while (!first && changes.length < MAX_PLAN_CHANGES) {
         const planned = planner.next(now);
         if (planned === undefined) break;
         changes.push(...planned);
@@ -81,10 +87,10 @@ export class Controllers {
       if (changes.length === 0 || signal.aborted) return;
       try {
         const { conflicts } = await this.#context.write(changes, { whole: false });
-        planner.again(conflicts.flatMap(({ at }) => changes[at] ?? []));
+        planner.requeue(conflicts.flatMap(({ at }) => changes[at] ?? []));
       } catch (error) {
-        planner.again(changes);
-        nodes.lookAgain();
+        planner.requeue(changes);
+        nodes.reset();
         throw error;
       }
     }
@@ -95,6 +101,6 @@ function* untilAborted(work: Generator<void, void>, signal: AbortSignal): Genera
   while (!signal.aborted && work.next().done !== true) yield;
 }
 
-function agentOf(member: Member | undefined): AgentView | undefined {
+function toAgentView(member: Member | undefined): AgentView | undefined {
   return member === undefined ? undefined : { id: member.id, address: parseAddress(member.address).host, status: member.status };
 }

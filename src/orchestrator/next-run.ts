@@ -1,12 +1,12 @@
 import { nextCronTime } from "../lib/platform/index.ts";
 import { BadRequestError } from "../lib/util/errors.ts";
 
-/** When a job runs next, milliseconds since 1970; `undefined`: never again. */
-export function nextRunOf(schedule: Parameters<typeof nextCronTime>[0], after: number): number | undefined {
+/** Returns a job's next run time in Unix milliseconds, or `undefined` if it never runs again. */
+export function getNextRunTime(schedule: Parameters<typeof nextCronTime>[0], after: number): number | undefined {
   try {
     return nextCronTime(schedule, after);
   } catch (error) {
-    // The API refuses such a schedule; a job with one that came in otherwise does not run.
+    // The API rejects invalid schedules. If one was stored anyway, the job does not run.
     if (error instanceof BadRequestError) return undefined;
     throw error;
   }

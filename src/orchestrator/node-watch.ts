@@ -3,47 +3,47 @@ import type { FrozenTree } from "../lib/util/cow-tree.ts";
 import type { NodeRow } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
 import type { SwarmView } from "../server/state/index.ts";
-import { maxMemberPauseMs, memberPauseMs, memberRest } from "./limits.ts";
+import { MAX_MEMBER_PAUSE_MS, MEMBER_PAUSE_MS, MEMBER_PAUSE_FACTOR } from "./limits.ts";
 
 /**
- * Tells which nodes have to be looked at: those whose rows or agents have changed. Agents are listed again no sooner than after `memberPauseMs`, or longer where
- * there are thousands.
+ * Tracks which nodes need replanning because their row or agent changed. Members are listed at most
+ * once per `MEMBER_PAUSE_MS`, and less often in large clusters.
  */
 export class NodeWatch implements Disposable {
   readonly #context: OrchestratorContext;
   readonly #changed: () => void;
-  readonly #listening: Disposable;
+  readonly #subscription: Disposable;
   #timer: Disposable | undefined;
   #members: ReadonlyMap<string, Member> = new Map();
   #membersChanged = true;
-  /** When agents may be listed again. */
+  /** The earliest time at which members may be listed again. */
   #nextListAt = Number.NEGATIVE_INFINITY;
-  #seen: FrozenTree<NodeRow> | undefined;
+  #lastNodes: FrozenTree<NodeRow> | undefined;
 
-  /** `changed` is called when an agent has come, changed or gone. */
+  /** `changed` is called when an agent joins, changes or leaves. */
   constructor(context: OrchestratorContext, changed: () => void) {
     this.#context = context;
     this.#changed = changed;
-    this.#listening = context.onMembersChanged(() => {
+    this.#subscription = context.onMembersChanged(() => {
       this.#membersChanged = true;
       if (this.#pauseMs <= 0) changed();
-      else this.#lookLater();
+      else this.#schedulePoll();
     });
   }
 
-  /** Agents by their ids, as of the last look. */
+  /** Members by agent ID, as of the last poll. */
   get members(): ReadonlyMap<string, Member> {
     return this.#members;
   }
 
-  /** Nodes for which there may be something new since the last look. */
-  look({ nodes }: SwarmView): readonly NodeRow[] {
-    const before = this.#seen;
-    this.#seen = nodes;
+  /** Returns the nodes that may have changed since the last poll. */
+  poll({ nodes }: SwarmView): readonly NodeRow[] {
+    const before = this.#lastNodes;
+    this.#lastNodes = nodes;
     if (before !== undefined && !(this.#membersChanged && this.#pauseMs <= 0)) {
-      // A timer may be a fraction of a millisecond early: nobody else would call again.
-      if (this.#membersChanged) this.#lookLater();
-      // Of an agent that has just come, the last list says nothing.
+      // The timer may fire slightly early. Re-arm it, or the change would never be handled.
+      if (this.#membersChanged) this.#schedulePoll();
+      // An agent that just joined is not in the cached member list yet.
       const isListed = (node: NodeRow): boolean => !this.#membersChanged || this.#members.has(node.agentId);
       return [...differences(before, nodes)].flatMap(({ after }) => (after !== undefined && isListed(after) ? [after] : []));
     }
@@ -51,25 +51,25 @@ export class NodeWatch implements Disposable {
     const { clock } = this.#context.platform;
     const began = clock.now();
     const known = this.#members;
-    this.#members = byId(this.#context.members());
-    this.#nextListAt = began + Math.min(maxMemberPauseMs, Math.max(memberPauseMs, memberRest * (clock.now() - began)));
+    this.#members = indexById(this.#context.members());
+    this.#nextListAt = began + Math.min(MAX_MEMBER_PAUSE_MS, Math.max(MEMBER_PAUSE_MS, MEMBER_PAUSE_FACTOR * (clock.now() - began)));
     const rows = [...nodes.entries()].map(([, node]) => node);
     if (before === undefined) return rows;
     const changed = new Set([...differences(before, nodes)].map(({ key }) => key));
     return rows.filter(({ id, agentId }) => changed.has(id) || known.get(agentId) !== this.#members.get(agentId));
   }
 
-  /** What was decided on the last look could not be written. */
-  lookAgain(): void {
-    this.#seen = undefined;
+  /** Makes the next poll return all nodes. Called after a plan failed to be written. */
+  reset(): void {
+    this.#lastNodes = undefined;
   }
 
   [Symbol.dispose](): void {
     this.#timer?.[Symbol.dispose]();
-    this.#listening[Symbol.dispose]();
+    this.#subscription[Symbol.dispose]();
   }
 
-  #lookLater(): void {
+  #schedulePoll(): void {
     this.#timer ??= this.#context.platform.clock.after(Math.max(1, this.#pauseMs), () => {
       this.#timer = undefined;
       this.#changed();
@@ -81,8 +81,8 @@ export class NodeWatch implements Disposable {
   }
 }
 
-/** An agent that has taken another name counts under that. */
-function byId(members: readonly Member[]): ReadonlyMap<string, Member> {
+/** Indexes members by ID, preferring the live entry of an agent that was renamed. */
+function indexById(members: readonly Member[]): ReadonlyMap<string, Member> {
   const found = new Map<string, Member>();
   for (const member of members) if (member.status === "alive" || found.get(member.id)?.status !== "alive") found.set(member.id, member);
   return found;

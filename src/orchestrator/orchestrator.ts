@@ -1,23 +1,26 @@
 import { KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import { SerialQueue } from "../lib/util/serial-queue.ts";
-import type { OrchestratorContext, OrchestratorPort } from "../server/index.ts";
+import type { OrchestratorContext, OrchestratorService } from "../server/index.ts";
 import { Admissions } from "./admissions.ts";
 import { Attachments } from "./attachments.ts";
-import { endRotations } from "./authority-rotation.ts";
-import { requestHandler } from "./control/index.ts";
+import { watchCaRotation } from "./ca-rotation.ts";
+import { createSwarmRequestHandler } from "./control/index.ts";
 import { Controllers } from "./controllers.ts";
-import { type ClusterOptions, foundCluster } from "./founding.ts";
-import { maxWaitingRequests } from "./limits.ts";
+import { type ClusterOptions, bootstrapSwarm } from "./bootstrap.ts";
+import { MAX_WAITING_REQUESTS } from "./limits.ts";
 import { LogExchange } from "./log-exchange.ts";
 import { Reports } from "./reports.ts";
-import { followRoles } from "./roles.ts";
+import { syncNodeRoles } from "./roles.ts";
 import { TrafficDirectory } from "./traffic-directory.ts";
 
-/** Joins what the leader does for the swarm: its rows, its controllers, requests of the Engine API, admissions and reports. */
-export function createOrchestrator(context: OrchestratorContext, options: ClusterOptions = {}): OrchestratorPort {
-  // A request is checked against what stands in the store: nobody else may write between the check and the write.
-  const requests = new SerialQueue(maxWaitingRequests);
+/**
+ * Creates the leader's orchestrator: controllers, Engine API handlers, node admission and status
+ * reports.
+ */
+export function createOrchestrator(context: OrchestratorContext, options: ClusterOptions = {}): OrchestratorService {
+  // Serialize write requests, so that no other request writes between validation and commit.
+  const requests = new SerialQueue(MAX_WAITING_REQUESTS);
   const admissions = new Admissions(context, requests);
   const controllers = new Controllers(context);
   const attachments = new Attachments(context, controllers);
@@ -26,16 +29,19 @@ export function createOrchestrator(context: OrchestratorContext, options: Cluste
   const traffic = new TrafficDirectory(context);
   /** The latest term in which this server has applied all earlier writes and the swarm exists. */
   let readyTerm: Scope | undefined;
-  /** Before that it would refuse what is right, or answer from the past. Whoever asks a server that does not lead yet is held, and asks again. */
+  /**
+   * Rejects calls until the leader is ready, since it could otherwise serve stale state. The
+   * `not-leader` error makes callers wait and retry.
+   */
   const onceReady =
-    <Args extends unknown[], Answer>(take: (...args: Args) => Promise<Answer>) =>
-    async (...args: Args): Promise<Answer> => {
+    <Args extends unknown[], Result>(handler: (...args: Args) => Promise<Result>) =>
+    async (...args: Args): Promise<Result> => {
       if (readyTerm === undefined || readyTerm.closed) throw new KvorumError("not-leader", "The new leader is not ready yet");
-      return take(...args);
+      return handler(...args);
     };
-  const handle = requestHandler(context, traffic);
+  const handle = createSwarmRequestHandler(context, traffic);
   return {
-    tellLogs: (session, pieces) => logs.tell(session, pieces),
+    publishLogs: (session, pieces) => logs.push(session, pieces),
     takeLogs: (request) => logs.take(request),
     attach: onceReady((request) => attachments.attach(request)),
     nameAttached: onceReady((request) => attachments.name(request)),
@@ -46,16 +52,17 @@ export function createOrchestrator(context: OrchestratorContext, options: Cluste
       traffic.open();
       term.defer(() => traffic.close());
       term.defer(() => logs.close());
-      await foundCluster(context, options);
+      await bootstrapSwarm(context, options);
       if (term.closed) return;
       readyTerm = term;
-      followRoles(context, term);
-      endRotations(context, term);
+      syncNodeRoles(context, term);
+      watchCaRotation(context, term);
       controllers.start(term);
     },
-    // Whoever only looks has no need to wait.
+    // Reads bypass the queue.
     request: onceReady((request, checkHost) => (request.method === "GET" ? handle(request, checkHost) : requests.run(() => handle(request, checkHost)))),
-    // Tasks that it has not applied yet it would take for tasks that are gone, and the report for done.
+    // A leader that is still catching up would treat unapplied tasks as deleted and drop their
+    // reports.
     report: onceReady((report) => reports.take(report)),
     admit: onceReady((admission) => admissions.take(admission)),
   };

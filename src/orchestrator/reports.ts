@@ -2,34 +2,40 @@ import { KvorumError } from "../lib/util/errors.ts";
 import type { NodeDescription, NodeReport, NodeRow, TaskReport, TaskRow, TaskStatus } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { SwarmView } from "../server/state/index.ts";
-import { maxReportedStatuses, maxReportTries, maxWaitingReports } from "./limits.ts";
+import { MAX_REPORTED_STATUSES, MAX_REPORT_ATTEMPTS, MAX_WAITING_REPORTS } from "./limits.ts";
 import { buildStatus, rank, statusCodeOf, withoutTimes } from "./plan/index.ts";
 
 interface Outcome {
-  /** `false`: the cluster has no such node (any more). */
+  /** `false` if the node is not in the cluster. */
   readonly known: boolean;
 }
 
-interface Waiting {
+interface PendingReport {
   readonly report: NodeReport;
   readonly settle: (outcome: Outcome) => void;
   readonly fail: (error: unknown) => void;
   tries: number;
 }
 
-/** Writes what nodes tell of themselves and their tasks: one write at a time, and what comes in meanwhile goes into the next one together. */
+/**
+ * Writes node and task status reports. Only one write is in flight; reports that arrive meanwhile
+ * are batched into the next.
+ */
 export class Reports {
   readonly #context: OrchestratorContext;
-  #waiting: Waiting[] = [];
+  #waiting: PendingReport[] = [];
   #writing = false;
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
   }
 
-  /** Resolves when it is written. Rejects as writing does, and with `too-many-requests`. */
+  /**
+   * Resolves when the report is written. Rejects with the write's error, or with
+   * `too-many-requests`.
+   */
   take(report: NodeReport): Promise<Outcome> {
-    if (this.#waiting.length >= maxWaitingReports) return Promise.reject(new KvorumError("too-many-requests", "Too many nodes report at a time"));
+    if (this.#waiting.length >= MAX_WAITING_REPORTS) return Promise.reject(new KvorumError("too-many-requests", "Too many concurrent status reports; try again later"));
     return new Promise((settle, fail) => {
       this.#waiting.push({ report, settle, fail, tries: 0 });
       if (!this.#writing) void this.#write();
@@ -49,39 +55,39 @@ export class Reports {
     this.#writing = false;
   }
 
-  #nextBatch(): readonly Waiting[] {
+  #nextBatch(): readonly PendingReport[] {
     let statuses = 0;
     const end = this.#waiting.findIndex(({ report }, at) => {
       statuses += report.statuses.length;
-      return at > 0 && statuses > maxReportedStatuses;
+      return at > 0 && statuses > MAX_REPORTED_STATUSES;
     });
     return this.#waiting.splice(0, end === -1 ? this.#waiting.length : end);
   }
 
-  async #writeBatch(batch: readonly Waiting[]): Promise<void> {
+  async #writeBatch(batch: readonly PendingReport[]): Promise<void> {
     const view = this.#context.view();
     const reports: TaskReport[] = [];
-    const owners: Waiting[] = [];
+    const owners: PendingReport[] = [];
     for (const waiting of batch) {
       for (const { taskId, status } of waiting.report.statuses) {
-        const news = newsOf(view, waiting.report.nodeId, taskId, status);
-        if (news === undefined) continue;
-        reports.push(news);
+        const update = toTaskReport(view, waiting.report.nodeId, taskId, status);
+        if (update === undefined) continue;
+        reports.push(update);
         owners.push(waiting);
       }
     }
-    const [written, described] = await Promise.all([reports.length === 0 ? undefined : this.#context.report(reports), this.#describe(view, batch)]);
-    const again = new Set([...(written?.conflicts ?? []).flatMap(({ at }) => owners[at] ?? []), ...described]);
+    const [written, described] = await Promise.all([reports.length === 0 ? undefined : this.#context.report(reports), this.#writeDescriptions(view, batch)]);
+    const toRetry = new Set([...(written?.conflicts ?? []).flatMap(({ at }) => owners[at] ?? []), ...described]);
     for (const waiting of batch) {
-      if (!again.has(waiting)) waiting.settle({ known: view.nodes.get(waiting.report.nodeId) !== undefined });
-      // What was written already is not written again: it no longer moves forward.
-      else if (++waiting.tries < maxReportTries) this.#waiting.push(waiting);
-      else waiting.fail(new KvorumError("unavailable", `Cannot write the report of node ${waiting.report.nodeId}: its tasks keep changing`));
+      if (!toRetry.has(waiting)) waiting.settle({ known: view.nodes.get(waiting.report.nodeId) !== undefined });
+      // Retrying is safe: statuses that were already written are skipped.
+      else if (++waiting.tries < MAX_REPORT_ATTEMPTS) this.#waiting.push(waiting);
+      else waiting.fail(new KvorumError("unavailable", `Failed to write the report of node ${waiting.report.nodeId}: too many concurrent changes to its tasks`));
     }
   }
 
-  /** Writes what nodes say of themselves. Gives those whose row has changed meanwhile. */
-  async #describe(view: SwarmView, batch: readonly Waiting[]): Promise<readonly Waiting[]> {
+  /** Writes the node descriptions in a batch, and returns the reports that hit a write conflict. */
+  async #writeDescriptions(view: SwarmView, batch: readonly PendingReport[]): Promise<readonly PendingReport[]> {
     const described = batch.flatMap((waiting) => {
       const node = view.nodes.get(waiting.report.nodeId);
       if (node === undefined) return [];
@@ -89,7 +95,7 @@ export class Reports {
       const { tunnelKey = node.tunnelKey, issuer = node.issuer, leaving = false, stopping = false } = waiting.report;
       if (waiting.report.description === undefined && tunnelKey === node.tunnelKey && issuer === node.issuer && !leaving && !stopping) return [];
       const keys = { ...(tunnelKey === undefined ? {} : { tunnelKey }), ...(issuer === undefined ? {} : { issuer }) };
-      return [{ waiting, node: { ...node, description, status: statusOf({ ...node, description }, waiting.report), ...keys } }];
+      return [{ waiting, node: { ...node, description, status: getStatusAfterReport({ ...node, description }, waiting.report), ...keys } }];
     });
     if (described.length === 0) return [];
     const changes = described.map(({ node }) => ({ table: "nodes", seen: node.modifyIndex, put: withoutTimes(node) }) as const);
@@ -109,22 +115,28 @@ function mergeDescription(stored: NodeDescription | undefined, reported: NodeDes
   return { ...reported, Platform: stored.Platform, Resources: stored.Resources, Engine: stored.Engine };
 }
 
-/** A node that tells what it is can take tasks at once: so nobody who reads its name finds its state unknown. */
-function statusOf({ description, status }: Pick<NodeRow, "description" | "status">, report: NodeReport): NodeRow["status"] {
+/**
+ * Returns a node's status after a report. A new node becomes ready together with its first
+ * description, so clients never see a described node as unknown.
+ */
+function getStatusAfterReport({ description, status }: Pick<NodeRow, "description" | "status">, report: NodeReport): NodeRow["status"] {
   if (report.leaving === true) return buildStatus("leaving", status.address);
   if (report.stopping === true && status.state === "ready") return buildStatus("stopped", status.address);
   const isNew = status.state === "unknown" && statusCodeOf(status) !== "stopped";
   return isNew && description !== undefined ? { state: "ready", message: "", address: status.address } : status;
 }
 
-/** The observed state of a task never goes back, and only the node it is on can tell it. */
-function newsOf(view: SwarmView, nodeId: string, taskId: string, status: TaskStatus): TaskReport | undefined {
+/**
+ * Returns the status update to write, or `undefined` if the status does not advance or the task is
+ * on another node.
+ */
+function toTaskReport(view: SwarmView, nodeId: string, taskId: string, status: TaskStatus): TaskReport | undefined {
   const task = view.tasks.get(taskId);
   if (task === undefined || task.nodeId !== nodeId || !movesForward(task, status)) return undefined;
-  return { taskId, seen: task.modifyIndex, status: withStart(task, status) };
+  return { taskId, seen: task.modifyIndex, status: withStartTime(task, status) };
 }
 
-function withStart({ status: before }: TaskRow, status: TaskStatus): TaskStatus {
+function withStartTime({ status: before }: TaskRow, status: TaskStatus): TaskStatus {
   const startedAt = before.startedAt ?? (status.state === "running" ? status.at : undefined);
   return startedAt === undefined ? status : { ...status, startedAt };
 }

@@ -3,42 +3,51 @@ import { KvorumError, messageOf } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { NodeRole, NodeRow, SwarmChange } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
-import { planRetryMs } from "./limits.ts";
+import { PLAN_RETRY_MS } from "./limits.ts";
 import { NodeWatch } from "./node-watch.ts";
-import { Wake } from "./wake.ts";
+import { Waker } from "./waker.ts";
 
-/** Writes into the nodes' rows what their agents are, whenever members or rows change. Ends with the term. */
-export function followRoles(context: OrchestratorContext, term: Scope): void {
-  const wake = new Wake(context.platform.clock);
-  term.spawn("roles of nodes", async (signal) => {
+/**
+ * Updates each node's observed role whenever members or node rows change. Runs until the leadership
+ * term ends.
+ */
+export function syncNodeRoles(context: OrchestratorContext, term: Scope): void {
+  const wake = new Waker(context.platform.clock);
+  term.spawn("node roles", async (signal) => {
     signal.addEventListener("abort", wake.call);
     using nodes = new NodeWatch(context, wake.call);
     while (!signal.aborted) {
       using _store = context.onceChanged(wake.call);
       const view = context.view();
-      const changes = planRoles(nodes.look(view), nodes.members, view.cluster?.restricted === true);
+      const changes = planRoles(nodes.poll(view), nodes.members, view.cluster?.restricted === true);
       if (changes.length === 0) await wake.sleep(Number.POSITIVE_INFINITY);
-      else if (!(await written(context, changes))) {
-        nodes.lookAgain();
-        await pause(context.platform.clock, planRetryMs, signal);
+      else if (!(await tryWrite(context, changes))) {
+        nodes.reset();
+        await pause(context.platform.clock, PLAN_RETRY_MS, signal);
       }
     }
   });
 }
 
-/** `false`: not now, as while the leadership is on its way to another server and may yet stay here. */
-async function written({ write, logger }: OrchestratorContext, changes: readonly SwarmChange[]): Promise<boolean> {
+/**
+ * Returns `false` if the write must be retried, for example during a leadership transfer that may
+ * still be aborted.
+ */
+async function tryWrite({ write, logger }: OrchestratorContext, changes: readonly SwarmChange[]): Promise<boolean> {
   try {
     await write(changes, { whole: false });
     return true;
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    logger.warn("Cannot write the roles of nodes; trying again", { error: messageOf(error) });
+    logger.warn("Failed to write node roles; retrying", { error: messageOf(error) });
     return false;
   }
 }
 
-/** An agent that became something else without being asked was started that way by its operator: this is then what its node shall be. */
+/**
+ * Returns the role changes to write. If an agent changed role without a request, its operator
+ * restarted it that way, so the node's spec follows.
+ */
 function planRoles(nodes: readonly NodeRow[], members: ReadonlyMap<string, Member>, isRestricted: boolean): readonly SwarmChange[] {
   return nodes.flatMap((node) => {
     const agent = members.get(node.agentId);
@@ -51,6 +60,6 @@ function planRoles(nodes: readonly NodeRow[], members: ReadonlyMap<string, Membe
 }
 
 function withRole(node: NodeRow, role: NodeRole): NodeRow {
-  const asked = node.observedRole !== undefined && node.spec.Role !== node.observedRole;
-  return { ...node, observedRole: role, spec: asked ? node.spec : { ...node.spec, Role: role } };
+  const isChangeRequested = node.observedRole !== undefined && node.spec.Role !== node.observedRole;
+  return { ...node, observedRole: role, spec: isChangeRequested ? node.spec : { ...node.spec, Role: role } };
 }

@@ -1,11 +1,14 @@
 import type { Random } from "../lib/platform/index.ts";
 import { newSwarmId } from "../model/index.ts";
-import { scatteredTaskIds, sharedIdCharacters } from "./limits.ts";
+import { FULLY_RANDOM_TASK_IDS, SHARED_ID_PREFIX_LENGTH } from "./limits.ts";
 
-/** Ids for new tasks. Those of a large batch begin alike, which keeps them together in the store: a write then copies a few nodes of the tree, not one for each task. */
+/**
+ * Generates task IDs. IDs in a large batch share a prefix to keep them adjacent in the store, so a
+ * write copies only a few tree nodes instead of one per task.
+ */
 export class TaskIds {
   readonly #random: Pick<Random, "int">;
-  #given = 0;
+  #count = 0;
   #prefix = "";
 
   constructor(random: Pick<Random, "int">) {
@@ -13,13 +16,13 @@ export class TaskIds {
   }
 
   beginBatch(): void {
-    this.#given = 0;
+    this.#count = 0;
     this.#prefix = "";
   }
 
   next(): string {
     const id = newSwarmId(this.#random, this.#prefix);
-    if (++this.#given === scatteredTaskIds) this.#prefix = id.slice(0, sharedIdCharacters);
+    if (++this.#count === FULLY_RANDOM_TASK_IDS) this.#prefix = id.slice(0, SHARED_ID_PREFIX_LENGTH);
     return id;
   }
 }

@@ -1,43 +1,46 @@
-import { maxTrafficHistory } from "./limits.ts";
+import { MAX_TRAFFIC_HISTORY } from "./limits.ts";
 
 interface Change {
   readonly version: number;
   readonly serviceId: string;
-  /** `undefined`: the service itself has changed, come or gone. */
+  /** `undefined` if the service itself was created, changed or removed. */
   readonly taskId: string | undefined;
 }
 
-/** Which services and tasks have changed in which version of the traffic table, as far back as a node may be behind. */
+/** A bounded log of which services and tasks changed in each version of the traffic table. */
 export class TrafficHistory {
   readonly #changes: Change[] = [];
   #version = 1;
-  /** Changes up to this version are forgotten. */
-  #forgotten = 0;
+  /** Changes up to this version have been discarded. */
+  #trimmedVersion = 0;
 
   get version(): number {
     return this.#version;
   }
 
-  /** Notes a change, which belongs to the next version. */
+  /** Records a change for the next version. */
   add(serviceId: string, taskId: string | undefined): void {
     this.#changes.push({ version: this.#version + 1, serviceId, taskId });
   }
 
-  /** Makes what was added a version. `false`: nothing was. */
-  close(): boolean {
+  /** Commits the recorded changes as a new version. Returns `false` if there were none. */
+  commit(): boolean {
     if ((this.#changes.at(-1)?.version ?? 0) <= this.#version) return false;
     this.#version += 1;
-    // Half at a time, so that each change costs little.
-    if (this.#changes.length > maxTrafficHistory) {
-      const gone = this.#changes.splice(0, this.#changes.length - maxTrafficHistory / 2);
-      this.#forgotten = gone.at(-1)?.version ?? this.#forgotten;
+    // Trim half at a time to amortize the cost.
+    if (this.#changes.length > MAX_TRAFFIC_HISTORY) {
+      const trimmed = this.#changes.splice(0, this.#changes.length - MAX_TRAFFIC_HISTORY / 2);
+      this.#trimmedVersion = trimmed.at(-1)?.version ?? this.#trimmedVersion;
     }
     return true;
   }
 
-  /** Services that have changed after a version, each with its tasks that have, or `all` of it. `undefined`: it is too long ago. */
+  /**
+   * Returns the services changed after `version`, each with its changed task IDs or `all`. Returns
+   * `undefined` if that version is no longer retained.
+   */
   since(version: number): ReadonlyMap<string, ReadonlySet<string> | "all"> | undefined {
-    if (version < this.#forgotten) return undefined;
+    if (version < this.#trimmedVersion) return undefined;
     const found = new Map<string, Set<string> | "all">();
     for (let at = this.#changes.length - 1; at >= 0; at--) {
       const change = this.#changes[at];

@@ -17,7 +17,7 @@ import type { SwarmView } from "../server/state/index.ts";
 import { hasEnded, isRunning, isWanted } from "./plan/index.ts";
 import { TrafficHistory } from "./traffic-history.ts";
 
-/** Labels of a service that say how its ports are published. */
+/** Prefix of the service labels that control port publishing. */
 const PUBLISH_LABELS = "kvorum.publish.";
 
 type Head = Omit<TrafficService, "tasks">;
@@ -25,83 +25,87 @@ type Head = Omit<TrafficService, "tasks">;
 interface Entry {
   head: Head;
   readonly tasks: Map<string, TrafficTask>;
-  /** Both together, until either changes. */
+  /** Cached combination of `head` and `tasks`, cleared when either changes. */
   service: TrafficService | undefined;
 }
 
 /**
- * Where the tasks of services are, with a version for each change, so that a node hears only what is new to it. Looks at what differs between two views of the
- * store: its work grows with what happens.
+ * The versioned routing table of service backends, from which nodes fetch only what changed. It is
+ * updated incrementally by diffing views of the store.
  */
 export class TrafficTable {
   readonly #entries = new Map<string, Entry>();
   readonly #history = new TrafficHistory();
-  /** Tasks that stop soon, whatever their rows say yet, and the versions from which on they are in no table. */
+  /** Tasks that are being drained regardless of their rows, with the version that removed each. */
   readonly #leaving = new Map<string, number>();
-  /** What is new since a version: most nodes know the same one. */
-  readonly #answers = new Map<string, Omit<TrafficChanges, "seen">>();
+  /** Responses cached by version, since most nodes request the same one. */
+  readonly #responses = new Map<string, Omit<TrafficChanges, "seen">>();
   #view: SwarmView | undefined;
 
   get version(): number {
     return this.#history.version;
   }
 
-  /** Takes in what has changed in the store. */
-  absorb(view: SwarmView): void {
+  /** Applies the changes since the previous view. */
+  applyView(view: SwarmView): void {
     const before = this.#view;
     if (before?.index === view.index) return;
     this.#view = view;
     for (const { key } of differences(before?.services ?? new CowTree<ServiceRow>().freeze(), view.services)) this.#readService(view, key);
-    // The first time, services were read with their tasks. To go through all tasks as well would hold up a new leader for seconds.
-    if (before !== undefined) this.#moveTasks(before, view);
-    this.#close();
+    // On the first call, tasks were loaded with their services. Scanning them again would block a
+    // new leader for seconds.
+    if (before !== undefined) this.#applyTaskChanges(before, view);
+    this.#commit();
   }
 
-  #moveTasks(before: SwarmView, view: SwarmView): void {
+  #applyTaskChanges(before: SwarmView, view: SwarmView): void {
     for (const { key, before: old, after } of differences(before.tasks, view.tasks)) {
       if (after === undefined || hasEnded(after)) this.#leaving.delete(key);
       const { serviceId = "" } = after ?? old ?? {};
-      if (this.#entries.has(serviceId) && (isReached(old) || isReached(after))) this.#setTask(serviceId, key, placeOf(view, after));
+      if (this.#entries.has(serviceId) && (isRoutable(old) || isRoutable(after))) this.#setTask(serviceId, key, toBackend(view, after));
     }
     for (const { key, before: old, after } of differences(before.nodes, view.nodes)) {
       const isEngineUnchanged = old?.description?.EngineOutage === after?.description?.EngineOutage;
       if (isEngineUnchanged && old?.status.state === after?.status.state && old?.status.address === after?.status.address) continue;
-      for (const task of view.tasksOfNode(key)) this.#setTask(task.serviceId, task.id, placeOf(view, task));
+      for (const task of view.tasksOfNode(key)) this.#setTask(task.serviceId, task.id, toBackend(view, task));
     }
   }
 
-  /** Takes out a task that is about to stop. Gives the version from which on it is in no table. */
+  /** Removes a task that is about to stop, and returns the first version without it. */
   retire(taskId: string): number {
     const task = this.#view?.tasks.get(taskId);
     if (task === undefined || hasEnded(task)) return 0;
     const known = this.#leaving.get(taskId);
     if (known !== undefined) return known;
     this.#setTask(task.serviceId, taskId, undefined);
-    this.#close();
-    // It may have gone earlier, since nobody wants it any more: by now it has.
+    this.#commit();
+    // The task may have been removed earlier. Either way, the current version excludes it.
     const version = this.#entries.has(task.serviceId) ? this.version : 0;
     this.#leaving.set(taskId, version);
     return version;
   }
 
-  /** What is new since a version; 0: everything. `partial`: of services that are known, only the tasks that have changed. */
+  /**
+   * Returns the changes since a version, or everything for 0. With `partial`, existing services
+   * list only their changed tasks.
+   */
   since(version: number, partial: boolean): Omit<TrafficChanges, "seen"> {
     const key = `${version} ${partial}`;
-    const answer = this.#answers.get(key) ?? this.#since(version, partial);
-    this.#answers.set(key, answer);
-    return answer;
+    const response = this.#responses.get(key) ?? this.#since(version, partial);
+    this.#responses.set(key, response);
+    return response;
   }
 
   #since(version: number, partial: boolean): Omit<TrafficChanges, "seen"> {
     const changes = version === 0 ? undefined : this.#history.since(version);
-    if (changes === undefined) return { whole: true, services: [...this.#entries.values()].map(serviceOf), removed: [] };
+    if (changes === undefined) return { whole: true, services: [...this.#entries.values()].map(toTrafficService), removed: [] };
     const services: TrafficService[] = [];
     const removed: string[] = [];
     const changed: NonNullable<TrafficChanges["changed"]>[number][] = [];
     for (const [id, tasks] of changes) {
       const entry = this.#entries.get(id);
       if (entry === undefined) removed.push(id);
-      else if (tasks === "all" || !partial) services.push(serviceOf(entry));
+      else if (tasks === "all" || !partial) services.push(toTrafficService(entry));
       else {
         const [present, gone]: [TrafficTask[], string[]] = [[], []];
         for (const taskId of tasks) {
@@ -116,7 +120,7 @@ export class TrafficTable {
   }
 
   #readService(view: SwarmView, id: string): void {
-    const head = headOf(view.services.get(id));
+    const head = toServiceHead(view.services.get(id));
     const entry = this.#entries.get(id);
     if (deepEqual(entry?.head, head)) return;
     this.#history.add(id, undefined);
@@ -124,17 +128,17 @@ export class TrafficTable {
     else if (entry !== undefined) Object.assign(entry, { head, service: undefined });
     else {
       const tasks = view.tasksOfService(id).flatMap((task): [string, TrafficTask][] => {
-        const place = this.#leaving.has(task.id) ? undefined : placeOf(view, task);
-        return place === undefined ? [] : [[task.id, place]];
+        const backend = this.#leaving.has(task.id) ? undefined : toBackend(view, task);
+        return backend === undefined ? [] : [[task.id, backend]];
       });
       this.#entries.set(id, { head, tasks: new Map(tasks), service: undefined });
     }
   }
 
-  /** `undefined`: it is not reached any more. */
-  #setTask(serviceId: string, taskId: string, place: TrafficTask | undefined): void {
+  /** Sets a task's backend, or removes it if `undefined`. */
+  #setTask(serviceId: string, taskId: string, backend: TrafficTask | undefined): void {
     const entry = this.#entries.get(serviceId);
-    const task = this.#leaving.has(taskId) ? undefined : place;
+    const task = this.#leaving.has(taskId) ? undefined : backend;
     if (entry === undefined || deepEqual(entry.tasks.get(taskId), task)) return;
     if (task === undefined) entry.tasks.delete(taskId);
     else entry.tasks.set(taskId, task);
@@ -142,18 +146,18 @@ export class TrafficTable {
     this.#history.add(serviceId, taskId);
   }
 
-  #close(): void {
-    if (this.#history.close()) this.#answers.clear();
+  #commit(): void {
+    if (this.#history.commit()) this.#responses.clear();
   }
 }
 
-function serviceOf(entry: Entry): TrafficService {
+function toTrafficService(entry: Entry): TrafficService {
   entry.service ??= { ...entry.head, tasks: [...entry.tasks.values()] };
   return entry.service;
 }
 
-/** `undefined`: there is nothing to reach. */
-function headOf(row: ServiceRow | undefined): Head | undefined {
+/** Returns a service's routing metadata, or `undefined` if it has no ingress ports or networks. */
+function toServiceHead(row: ServiceRow | undefined): Head | undefined {
   if (row === undefined) return undefined;
   const { id, spec, endpoint } = row;
   const ports = endpoint.ports.filter(({ PublishMode, PublishedPort = 0 }) => PublishMode !== "host" && PublishedPort !== 0);
@@ -163,21 +167,21 @@ function headOf(row: ServiceRow | undefined): Head | undefined {
   return { id, name: spec.Name, labels, ports, virtualIps: endpoint.virtualIps };
 }
 
-/** `undefined`: nobody reaches it. */
-function placeOf(view: SwarmView, task: TaskRow | undefined): TrafficTask | undefined {
+/** Returns a task's backend entry, or `undefined` if it must not receive traffic. */
+function toBackend(view: SwarmView, task: TaskRow | undefined): TrafficTask | undefined {
   const node = task === undefined ? undefined : view.nodes.get(task.nodeId);
-  if (task === undefined || !isReached(task) || node === undefined || node.status.state === "down" || isOnLostEngine(task, node)) return undefined;
+  if (task === undefined || !isRoutable(task) || node === undefined || node.status.state === "down" || isOnLostEngine(task, node)) return undefined;
   const { ports } = task.status;
-  return { id: task.id, name: taskName(task), hostname: hostnameOf(task, node), nodeId: node.id, host: node.status.address, ports, networks: task.networks };
+  return { id: task.id, name: taskName(task), hostname: expandHostname(task, node), nodeId: node.id, host: node.status.address, ports, networks: task.networks };
 }
 
-/** A task runs as soon as it is healthy, and is stopped when it is not. */
-function isReached(task: TaskRow | undefined): boolean {
+/** Returns whether a task should receive traffic. A task is `running` only while it is healthy. */
+function isRoutable(task: TaskRow | undefined): boolean {
   return task !== undefined && isRunning(task) && isWanted(task);
 }
 
-/** As its node fills it in. */
-function hostnameOf(task: TaskRow, { id, description }: NodeRow): string {
+/** Expands the task's hostname template as its node would. */
+function expandHostname(task: TaskRow, { id, description }: NodeRow): string {
   const { Hostname = "" } = task.spec.ContainerSpec ?? {};
   if (!Hostname.includes("{{")) return Hostname;
   const { Architecture: architecture = "", OS: os = "" } = description?.Platform ?? {};

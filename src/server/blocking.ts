@@ -4,42 +4,48 @@ import { KvorumError } from "../lib/util/errors.ts";
 import { Later } from "../lib/util/later.ts";
 import type { ReadOptions } from "../model/index.ts";
 import { cancelled, type OnCancel } from "./cancel.ts";
-import { maxWaiters, waitJitterFraction, wakeLook, wakeSliceMs } from "./limits.ts";
-import type { LockTurns, LockWait } from "./lock-turns.ts";
+import { MAX_BLOCKING_QUERIES, WAIT_JITTER_DIVISOR, WAKES_PER_CLOCK_CHECK, WAKE_SLICE_MS } from "./limits.ts";
+import type { LockHandover, LockWait } from "./lock-handover.ts";
 import { type Indexed, WatchSet } from "./state/index.ts";
 
 export interface BlockingOptions {
   readonly deadlines: Deadlines;
-  readonly locks: LockTurns;
+  readonly locks: LockHandover;
   readonly clock: Clock;
   readonly random: Random;
   readonly waiting: Gauge;
-  /** Grows when the whole state was replaced: then every query is answered, whatever its index. */
+  /**
+   * Increases when the state is restored from a snapshot. Every waiting query then returns,
+   * regardless of its index.
+   */
   readonly generation: () => number;
   readonly defaultWaitMs: number;
   readonly maxWaitMs: number;
 }
 
-/** What a wait rests on, and ends with: `leadership` of this server, or its `contact` with the leader. */
+/**
+ * The condition that a wait depends on: this server's `leadership`, or its `contact` with the
+ * leader. Losing it fails the wait.
+ */
 export type WaitBasis = "leadership" | "contact";
 
 export interface BlockingQuery<T> {
   readonly minIndex: number;
   readonly waitMs: number;
-  /** `undefined`: nothing. The answer may be as old as it likes. */
+  /** Undefined if the response may be arbitrarily stale. */
   readonly basis: WaitBasis | undefined;
   readonly read: (watch?: WatchSet) => Indexed<T>;
   readonly onCancel: OnCancel;
 }
 
-/** One blocking query. Kept small: ten thousand of them wait at a time. */
+/** One blocking query. Keep it small, because ten thousand may wait concurrently. */
 class Waiter<T> {
   readonly read: (watch?: WatchSet) => Indexed<T>;
   readonly minIndex: number;
   readonly result: Later<Indexed<T>>;
   readonly basis: WaitBasis | undefined;
   readonly generation: number;
-  /** The index when the wait began: one below it means that what was read is gone. */
+  /** The index when the wait began. A lower index means that the data was deleted. */
   readonly began: number;
   readonly lock: LockWait | undefined;
   armed: Disposable | undefined;
@@ -57,14 +63,15 @@ class Waiter<T> {
 }
 
 /**
- * The one loop of all blocking queries: watch and read in one synchronous turn, answer when the index is above the one
- * the client knows, else wait for a change, the deadline, the client's going or the end of the leadership.
- * At the deadline the answer is what is there, with its unchanged index: results are not kept while waiting. Consul api-docs, blocking queries.
+ * Runs all blocking queries. Each query sets its watch and reads synchronously, and returns if the
+ * index exceeds the client's. Otherwise it waits for a change, the deadline, cancellation or loss
+ * of leadership. At the deadline the query is read again, because results are not retained while
+ * waiting.
  */
 export class BlockingQueries {
   readonly #options: BlockingOptions;
   readonly #waiters = new Set<Waiter<unknown>>();
-  /** Those whose change has come, to be looked at in turns of their own. */
+  /** Waiters whose watch has fired, to be re-evaluated in a later event-loop tick. */
   #woken: Waiter<unknown>[] = [];
   #closed = false;
 
@@ -80,28 +87,31 @@ export class BlockingQueries {
     return this.#waiters.size;
   }
 
-  /** How long a query with these options waits, its share of chance included; milliseconds. */
+  /** Returns the wait time for these options in milliseconds, including jitter. */
   waitMs(options: Pick<ReadOptions, "maxWaitMs">): number {
     const { defaultWaitMs, maxWaitMs, random } = this.#options;
     const wait = Math.min(maxWaitMs, options.maxWaitMs === 0 ? defaultWaitMs : options.maxWaitMs);
-    return wait + random.int(Math.floor(wait / waitJitterFraction) + 1);
+    return wait + random.int(Math.floor(wait / WAIT_JITTER_DIVISOR) + 1);
   }
 
-  /** Answers at once when it can, without a promise. */
+  /** Returns the result synchronously, or `undefined` if the query must wait. */
   now<T>(minIndex: number, read: (watch?: WatchSet) => Indexed<T>): Indexed<T> | undefined {
     if (minIndex === 0) return read();
     const result = read();
-    return isNews(result, minIndex) ? result : undefined;
+    return isNewer(result, minIndex) ? result : undefined;
   }
 
-  /** Throws `too-many-requests` over the bound and `unavailable` when closing; fails with `not-leader` when its basis is gone. */
+  /**
+   * Starts a wait. Throws `too-many-requests` at the waiter limit and `unavailable` during
+   * shutdown. The result fails with `not-leader` if the wait's basis is lost.
+   */
   wait<T>(query: BlockingQuery<T>): Later<Indexed<T>> {
     if (this.#closed) throw new KvorumError("unavailable", "Server is closing");
-    if (this.#waiters.size >= maxWaiters) throw new KvorumError("too-many-requests", `Too many blocking queries: ${maxWaiters} are waiting`);
+    if (this.#waiters.size >= MAX_BLOCKING_QUERIES) throw new KvorumError("too-many-requests", `Too many blocking queries: ${MAX_BLOCKING_QUERIES} are waiting`);
     const result = new Later<Indexed<T>>();
     const watch = new WatchSet();
     const first = query.read(watch);
-    if (isNews(first, query.minIndex)) {
+    if (isNewer(first, query.minIndex)) {
       result.settle(first);
       return result;
     }
@@ -115,7 +125,7 @@ export class BlockingQueries {
       began: first.index,
       lock: this.#options.locks.begin(first.value),
     });
-    // The set holds waiters of any type; each is settled with what its own `read` gave.
+    // The cast is safe because each waiter is settled with the result of its own `read`.
     this.#waiters.add(waiter as unknown as Waiter<unknown>);
     this.#options.waiting.set(this.#waiters.size);
     waiter.deadline = this.#options.deadlines.add(query.waitMs, () => this.#settle(waiter, undefined));
@@ -124,8 +134,8 @@ export class BlockingQueries {
     return result;
   }
 
-  /** Ends the waits that rested on it. */
-  lost(basis: WaitBasis): void {
+  /** Fails all waits that depend on `basis`. */
+  failWaiters(basis: WaitBasis): void {
     const error = new KvorumError("not-leader", basis === "leadership" ? "Leadership lost while waiting" : "Lost contact with the leader while waiting");
     for (const waiter of [...this.#waiters]) if (waiter.basis === basis) this.#settle(waiter, error);
   }
@@ -139,53 +149,61 @@ export class BlockingQueries {
     waiter.armed = watch.wait(() => this.#wake(waiter as unknown as Waiter<unknown>));
   }
 
-  /** Not in the turn of the change: its writer comes first, and a change that many wait for must not hold the loop. */
+  /**
+   * Queues a waiter for a later tick, so that the writer responds first and a change with many
+   * waiters does not block the event loop.
+   */
   #wake(waiter: Waiter<unknown>): void {
     this.#woken.push(waiter);
-    if (this.#woken.length === 1) this.#options.clock.soon(() => this.#turn(0));
+    if (this.#woken.length === 1) this.#options.clock.soon(() => this.#processWoken(0));
   }
 
-  /** Looks again for those that were woken, from `from` on, as long as a turn may last. */
-  #turn(from: number): void {
+  /** Re-evaluates woken waiters, starting at index `from`, for one time slice. */
+  #processWoken(from: number): void {
     const { clock } = this.#options;
     const began = clock.now();
     const woken = this.#woken;
     let at = from;
     while (at < woken.length) {
       const waiter = woken[at++] as Waiter<unknown>;
-      if (this.#waiters.has(waiter)) this.#again(waiter);
-      if (at % wakeLook !== 0 || clock.now() - began < wakeSliceMs) continue;
-      clock.soon(() => this.#turn(at));
+      if (this.#waiters.has(waiter)) this.#reevaluate(waiter);
+      if (at % WAKES_PER_CLOCK_CHECK !== 0 || clock.now() - began < WAKE_SLICE_MS) continue;
+      clock.soon(() => this.#processWoken(at));
       return;
     }
     this.#woken = [];
   }
 
-  #again<T>(waiter: Waiter<T>): void {
+  #reevaluate<T>(waiter: Waiter<T>): void {
     const watch = new WatchSet();
-    const result = outcomeOf(() => waiter.read(watch));
+    const result = tryRead(() => waiter.read(watch));
     if (result instanceof KvorumError) return this.#settle(waiter, result);
-    const isAnother = result.index < waiter.began || waiter.generation !== this.#options.generation();
-    const isLate = !isAnother && waiter.lock !== undefined && this.#options.locks.holdsBack(waiter.lock, result.value, () => this.#settle(waiter, undefined));
-    if (isAnother || (result.index > waiter.minIndex && !isLate)) this.#settle(waiter, result);
+    const isReplaced = result.index < waiter.began || waiter.generation !== this.#options.generation();
+    const isDeferred = !isReplaced && waiter.lock !== undefined && this.#options.locks.deferNotification(waiter.lock, result.value, () => this.#settle(waiter, undefined));
+    if (isReplaced || (result.index > waiter.minIndex && !isDeferred)) this.#settle(waiter, result);
     else this.#arm(waiter, watch);
   }
 
-  /** With the answer or with why there is none; `undefined`: with what there is now. */
+  /**
+   * Completes a waiter with a result or an error. If `known` is undefined, reads the current state.
+   */
   #settle<T>(waiter: Waiter<T>, known: Indexed<T> | KvorumError | undefined): void {
     if (!this.#waiters.delete(waiter as unknown as Waiter<unknown>)) return;
     this.#options.waiting.set(this.#waiters.size);
     waiter.armed?.[Symbol.dispose]();
     if (waiter.deadline !== undefined) this.#options.deadlines.cancel(waiter.deadline);
     if (waiter.lock !== undefined) this.#options.locks.end(waiter.lock);
-    const outcome = known ?? outcomeOf(() => waiter.read());
+    const outcome = known ?? tryRead(() => waiter.read());
     if (outcome instanceof KvorumError) waiter.result.fail(outcome);
     else waiter.result.settle(outcome);
   }
 }
 
-/** What was waited for may be refused by now: what it is about may be gone. */
-function outcomeOf<T>(read: () => Indexed<T>): Indexed<T> | KvorumError {
+/**
+ * Runs a read and returns its result or its error. A repeated read can fail, for example if its
+ * subject was deleted.
+ */
+function tryRead<T>(read: () => Indexed<T>): Indexed<T> | KvorumError {
   try {
     return read();
   } catch (error) {
@@ -194,7 +212,10 @@ function outcomeOf<T>(read: () => Indexed<T>): Indexed<T> | KvorumError {
   }
 }
 
-/** Whether a reading is newer than what the client knows. Index 1 means that it knows nothing: where more than that is shown, it does not wait. */
-function isNews(found: Indexed<unknown>, minIndex: number): boolean {
+/**
+ * Returns true if the result is newer than the client's index. Index 1 means that the client has
+ * seen nothing, so any higher reported index counts as new.
+ */
+function isNewer(found: Indexed<unknown>, minIndex: number): boolean {
   return found.index > minIndex || (minIndex === 1 && (found.shown ?? found.index) > 1);
 }

@@ -1,10 +1,10 @@
 import { CancelledError, type KvorumError } from "../lib/util/errors.ts";
 
-/** What a backend is handed to stop a wait early. */
+/** Registers a callback that aborts a backend's wait. */
 export type OnCancel = ((cancel: () => void) => void) | undefined;
 
-/** One call's wish to end early, passed on to whatever the call waits for at the moment. */
-export class Cancel {
+/** Propagates the cancellation of one call to the operation that it is currently waiting for. */
+export class CallCancellation {
   #run: (() => void) | undefined;
   #fired = false;
 
@@ -12,7 +12,7 @@ export class Cancel {
     return this.#fired;
   }
 
-  /** Given to those who take an `onCancel`: replaces what was given before. */
+  /** Registers the cancellation callback, replacing the previous one. */
   readonly onCancel = (run: () => void): void => {
     this.#run = run;
     if (this.#fired) run();

@@ -1,21 +1,21 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
 import type { Clock } from "../lib/platform/index.ts";
-import { contactLostMs } from "./limits.ts";
+import { LEADER_CONTACT_TIMEOUT_MS } from "./limits.ts";
 
-/** Calls whenever this server has known no leader for `contactLostMs`. */
-export function onContactLost(raft: Pick<RaftNode, "onLeadership">, clock: Pick<Clock, "after">, lost: () => void): Disposable {
+/** Calls `onLost` each time this server has had no known leader for the contact timeout. */
+export function onContactLost(raft: Pick<RaftNode, "onLeadership">, clock: Pick<Clock, "after">, onLost: () => void): Disposable {
   let timer: Disposable | undefined;
   const stop = (): void => {
     timer?.[Symbol.dispose]();
     timer = undefined;
   };
-  const listening = raft.onLeadership(({ leader }) => {
+  const subscription = raft.onLeadership(({ leader }) => {
     if (leader !== undefined) stop();
-    else timer ??= clock.after(contactLostMs, lost);
+    else timer ??= clock.after(LEADER_CONTACT_TIMEOUT_MS, onLost);
   });
   return {
     [Symbol.dispose]: () => {
-      listening[Symbol.dispose]();
+      subscription[Symbol.dispose]();
       stop();
     },
   };

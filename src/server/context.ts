@@ -8,48 +8,54 @@ import type { Journal } from "./event-log/index.ts";
 import type { Leadership } from "./leadership.ts";
 import type { LockAttempts } from "./lock-attempts.ts";
 import type { LockDelays } from "./lock-delays.ts";
-import type { LockTurns } from "./lock-turns.ts";
+import type { LockHandover } from "./lock-handover.ts";
 import type { LogVersions } from "./log-versions.ts";
-import type { LoginsPort } from "./logins-port.ts";
+import type { AuthMethodService } from "./auth-method-service.ts";
 import type { Members } from "./members.ts";
-import type { ServerMeters } from "./meters.ts";
-import type { PoolsPort, ServerSettings } from "./ports.ts";
-import { type Bodies, type CommandType, dependsOnVersion, encodeCommand, type Results, type StateStore } from "./state/index.ts";
+import type { ServerMetrics } from "./metrics.ts";
+import type { GossipPoolService, ServerSettings } from "./interfaces.ts";
+import { type CommandBodies, type CommandType, dependsOnVersion, encodeCommand, type CommandResults, type StateStore } from "./state/index.ts";
 
-/** What the endpoints and duties of one server share. */
+/** Dependencies shared by a server's endpoints and leader loops. */
 export interface ServerContext {
   readonly settings: ServerSettings;
   readonly platform: Platform;
   readonly logger: Logger;
-  readonly meters: ServerMeters;
+  readonly meters: ServerMetrics;
   readonly raft: RaftNode;
   readonly rpc: Rpc;
   readonly state: StateStore;
   readonly leadership: Leadership;
   readonly lockAttempts: LockAttempts;
-  readonly lockTurns: LockTurns;
+  readonly lockTurns: LockHandover;
   readonly lockDelays: LockDelays;
   readonly members: Members;
   readonly promises: BootstrapPromises;
-  readonly pools: PoolsPort;
+  readonly pools: GossipPoolService;
   readonly access: Access;
-  readonly logins: LoginsPort;
+  readonly logins: AuthMethodService;
   readonly journal: Journal;
   readonly logVersions: LogVersions;
 }
 
-/** Makes the command part of the log; resolves with what the state made of it. Rejects as `RaftNode.propose` and `encodeCommand` do. */
-export async function propose<T extends CommandType>(context: ServerContext, type: T, body: Bodies[T]): Promise<Results[T]> {
+/**
+ * Proposes a command and resolves with the state machine's result. Rejects with the errors of
+ * `RaftNode.propose` and `encodeCommand`.
+ */
+export async function propose<T extends CommandType>(context: ServerContext, type: T, body: CommandBodies[T]): Promise<CommandResults[T]> {
   const { negotiation } = context.logVersions;
   if (negotiation !== undefined && dependsOnVersion(type)) await negotiation;
-  // The machine of this raft group is the state, whose result for a command is in `Results`.
-  return (await context.raft.propose(encodeCommand({ type, body }, context.logVersions.common))) as Results[T];
+  // The cast is safe because `CommandResults` describes what the state machine returns for each command.
+  return (await context.raft.propose(encodeCommand({ type, body }, context.logVersions.common))) as CommandResults[T];
 }
 
-type Done<T> = { readonly kind: "done"; readonly value: T } | { readonly kind: "refused"; readonly message: string; readonly code?: ErrorCode };
+type WriteOutcome<T> = { readonly kind: "done"; readonly value: T } | { readonly kind: "refused"; readonly message: string; readonly code?: ErrorCode };
 
-/** The value of a write that went through. Throws the store's text when it was refused, with its code or `internal`: Consul answers 500. */
-export function done<T>(outcome: Done<T>): T {
+/**
+ * Returns the value of a successful write. For a rejected write, throws the store's message with
+ * its code, or `internal` (Consul responds with 500).
+ */
+export function unwrapOutcome<T>(outcome: WriteOutcome<T>): T {
   if (outcome.kind === "refused") throw new KvorumError(outcome.code ?? "internal", outcome.message);
   return outcome.value;
 }

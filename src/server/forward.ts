@@ -2,33 +2,34 @@ import type { Deadline, Deadlines } from "../cluster/rpc/index.ts";
 import type { Clock, Counter, Random } from "../lib/platform/index.ts";
 import { type ErrorCode, KvorumError, NoLeaderError } from "../lib/util/errors.ts";
 import type { NodeId } from "../lib/util/ids.ts";
-import { Cancel, cancelled } from "./cancel.ts";
+import { CallCancellation, cancelled } from "./cancel.ts";
 import type { Leadership } from "./leadership.ts";
-import { movedGraceMs, retryPauseMs } from "./limits.ts";
+import { LEADER_CHANGE_GRACE_MS, FORWARD_RETRY_DELAY_MS } from "./limits.ts";
 
-/** Errors that say that nothing was done: anything may be tried again after them. */
-const UNTOUCHED = new Set<ErrorCode>(["no-leader", "not-leader", "unavailable"]);
-/** After these a write may have happened: only reads are tried again. */
-const UNKNOWN_END = new Set<ErrorCode>(["leadership-lost"]);
-/** An attempt that lasted so long was not part of the trouble before it. */
-const calmMs = 1_000;
+/** Errors that guarantee that the call had no effect, so any call may be retried. */
+const RETRYABLE_CODES = new Set<ErrorCode>(["no-leader", "not-leader", "unavailable"]);
+/** Errors after which a write may have been applied, so only reads are retried. */
+const UNKNOWN_OUTCOME_CODES = new Set<ErrorCode>(["leadership-lost"]);
+/** An attempt that lasts this long resets the hold timer. */
+const HOLD_RESET_MS = 1_000;
 
 export interface ForwardedCall<T> {
-  /** On this server, which leads. */
+  /** Runs the call on this server when it is the leader. */
   readonly here: () => Promise<T>;
-  /** On another server; `onCancel` is for the call to it. */
+  /** Sends the call to a remote leader. `onCancel` cancels that RPC. */
   readonly there: (leader: { readonly id: NodeId; readonly address: string }, onCancel: (run: () => void) => void) => Promise<T>;
-  /** Whether it changes nothing. */
+  /** True if the call is read-only. */
   readonly reads: boolean;
-  /** Errors come as they are at the other server: so do Consul's of snapshots. */
+  /** If true, remote errors are passed through without a prefix, as Consul does for snapshots. */
   readonly plain?: boolean;
-  readonly cancel: Cancel;
+  readonly cancel: CallCancellation;
 }
 
 /**
- * Takes a call to the leader, wherever it is. While there is none it waits for one up to the hold time (Consul's
- * `rpc_hold_timeout`), then fails with `no-leader`. Calls that met a change of leader are tried again where that is safe.
- * Errors that came from another server begin with `rpc error making call: `, as Consul's do (but see `plain`).
+ * Routes calls to the leader. Waits for a leader for up to the hold timeout (Consul's
+ * `rpc_hold_timeout`), then fails with `no-leader`. Retries calls interrupted by a leader change
+ * when that is safe. As in Consul, remote errors are prefixed with `rpc error making call: ` unless
+ * `plain` is set.
  */
 export class Forwarder {
   readonly #leadership: Leadership;
@@ -65,15 +66,16 @@ export class Forwarder {
     for (;;) {
       if (call.cancel.fired) throw cancelled();
       if (this.#closed) throw new KvorumError("unavailable", "Server is closing");
-      const began = this.#clock.now();
+      const attemptStart = this.#clock.now();
       try {
         return await this.#attempt(call);
       } catch (error) {
         if (!this.#mayRetry(error, call)) throw error;
         const now = this.#clock.now();
-        // A read may have waited long before trouble began. A write that comes late is worse than one that fails: its client may have gone.
+        // A read may have blocked for a long time before it failed, so time it from the failure.
+        // Time a write from its start: applying it after the client gave up is worse than failing.
         if (!call.reads) failingSince = start;
-        else if (failingSince === undefined || now - began > calmMs) failingSince = now;
+        else if (failingSince === undefined || now - attemptStart > HOLD_RESET_MS) failingSince = now;
         if (now - failingSince >= this.#holdMs) throw new NoLeaderError();
         await this.#pause(failingSince + this.#holdMs - now, call.cancel);
       }
@@ -85,9 +87,9 @@ export class Forwarder {
     const { leader } = this.#leadership.view;
     if (leader === undefined) throw new NoLeaderError();
     this.#forwarded.add(1);
-    const attempt = new Cancel();
+    const attempt = new CallCancellation();
     call.cancel.onCancel(attempt.fire);
-    using moved = this.#watchMove(leader.id, call.reads ? 0 : movedGraceMs, attempt.fire);
+    using moved = this.#watchLeaderChange(leader.id, call.reads ? 0 : LEADER_CHANGE_GRACE_MS, attempt.fire);
     try {
       return await call.there(leader, attempt.onCancel);
     } catch (error) {
@@ -99,16 +101,17 @@ export class Forwarder {
   }
 
   /**
-   * A call that waits at a server which leads no more, perhaps out of reach, is given up: a read at once, to be asked of the
-   * new leader; a write when its answer, that may be on its way, does not come within the grace, since it must not be done twice or late.
+   * Abandons a call to a server that lost leadership and may be unreachable. A read is abandoned
+   * immediately and retried on the new leader. A write cannot be retried safely, so it gets a grace
+   * period for a response that may be in flight.
    */
-  #watchMove(from: NodeId, graceMs: number, giveUp: () => void): Disposable & { readonly fired: boolean } {
+  #watchLeaderChange(from: NodeId, graceMs: number, abandon: () => void): Disposable & { readonly fired: boolean } {
     let fired = false;
     let grace: Deadline | undefined;
-    const watch = this.#onceMoved(from, () => {
+    const watch = this.#onceLeaderChanged(from, () => {
       grace = this.#deadlines.add(graceMs, () => {
         fired = true;
-        giveUp();
+        abandon();
       });
     });
     return {
@@ -122,27 +125,30 @@ export class Forwarder {
     };
   }
 
-  /** Calls `moved` once, when another server than this one is known to lead. */
-  #onceMoved(from: NodeId, moved: () => void): Disposable {
+  /** Calls `moved` once, when a server other than `from` becomes the leader. */
+  #onceLeaderChanged(from: NodeId, moved: () => void): Disposable {
     let subscription: Disposable;
-    const look = (): void => {
+    const check = (): void => {
       const { leader } = this.#leadership.view;
       if (leader !== undefined && leader.id !== from) moved();
-      else subscription = this.#leadership.onceChanged(look);
+      else subscription = this.#leadership.onceChanged(check);
     };
-    subscription = this.#leadership.onceChanged(look);
+    subscription = this.#leadership.onceChanged(check);
     return { [Symbol.dispose]: () => subscription[Symbol.dispose]() };
   }
 
-  #mayRetry(error: unknown, call: { readonly reads: boolean; readonly cancel: Cancel }): boolean {
+  #mayRetry(error: unknown, call: { readonly reads: boolean; readonly cancel: CallCancellation }): boolean {
     if (!(error instanceof KvorumError) || call.cancel.fired) return false;
-    return UNTOUCHED.has(error.code) || (call.reads && UNKNOWN_END.has(error.code));
+    return RETRYABLE_CODES.has(error.code) || (call.reads && UNKNOWN_OUTCOME_CODES.has(error.code));
   }
 
-  /** Until the leader changes; a little while when one is known, since it may only be out of reach. */
-  #pause(leftMs: number, cancel: Cancel): Promise<void> {
+  /**
+   * Waits for a leader change. Waits only briefly if a leader is known, since it may just be
+   * temporarily unreachable.
+   */
+  #pause(remainingMs: number, cancel: CallCancellation): Promise<void> {
     const known = this.#leadership.view.leader !== undefined;
-    const ms = known ? Math.min(leftMs, 1 + this.#random.int(retryPauseMs)) : leftMs;
+    const ms = known ? Math.min(remainingMs, 1 + this.#random.int(FORWARD_RETRY_DELAY_MS)) : remainingMs;
     return new Promise((resolve) => {
       const done = (): void => {
         changed[Symbol.dispose]();

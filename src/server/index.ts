@@ -1,9 +1,9 @@
 export type { AccessSettings } from "./access/tokens.ts";
-export { deadAfterMs, defaultWaitMs, failedAfterMs, maxWaitMs } from "./limits.ts";
+export { DEAD_SERVER_TIMEOUT_MS, DEFAULT_QUERY_WAIT_MS, SERVER_FAILURE_TIMEOUT_MS, MAX_QUERY_WAIT_MS } from "./limits.ts";
 export type { LocalRead, LocalReads } from "./local-reads.ts";
-export type { Identity, LoginsPort } from "./logins-port.ts";
-export type { OrchestratorContext, OrchestratorFactory, OrchestratorPort } from "./orchestrator-port.ts";
-export type { DatacentersPort, Member, MemberSource, PoolAgent, PoolsPort, ServerOptions, ServerSettings, Suspicion } from "./ports.ts";
+export type { LoginIdentity, AuthMethodService } from "./auth-method-service.ts";
+export type { OrchestratorContext, OrchestratorFactory, OrchestratorService } from "./orchestrator-service.ts";
+export type { DatacenterRouter, Member, MemberSource, PoolAgent, GossipPoolService, ServerOptions, ServerSettings, Suspicion } from "./interfaces.ts";
 export { createServer, type Server } from "./server.ts";
 export { StateHub } from "./state-hub.ts";
 export { newUuid } from "./uuid.ts";

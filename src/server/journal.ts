@@ -2,33 +2,36 @@ import { unreachable } from "../lib/util/assert.ts";
 import type { Happening, JournalPage, RequestOf } from "../model/index.ts";
 import type { ServerContext } from "./context.ts";
 import { Journal } from "./event-log/index.ts";
-import { journalPauseMs, maxJournalWaitMs } from "./limits.ts";
-import type { ServerOptions } from "./ports.ts";
+import { JOURNAL_BATCH_DELAY_MS, MAX_JOURNAL_WAIT_MS } from "./limits.ts";
+import type { ServerOptions } from "./interfaces.ts";
 
-/** An empty journal of this start of the server. */
-export function newJournal({ settings, platform: { clock } }: Pick<ServerOptions, "settings" | "platform">): Journal {
+/** Creates an empty journal for this run of the server. */
+export function createServerJournal({ settings, platform: { clock } }: Pick<ServerOptions, "settings" | "platform">): Journal {
   return new Journal({ id: Math.round(clock.wall()).toString(36), server: settings.nodeName, wall: () => Math.round(clock.wall()) });
 }
 
-/** Notes what raft, the pool and the state tell, from now on. What the log holds already is applied first and is no news. */
-export function keepJournal({ raft, journal, settings }: ServerContext, { hub, members }: Pick<ServerOptions, "hub" | "members">): Disposable {
-  const heldBefore = raft.status().lastLogIndex;
-  let isNews = heldBefore === 0;
+/**
+ * Records Raft, gossip and state events in the journal. Skips events from replaying the existing
+ * log.
+ */
+export function recordJournalEvents({ raft, journal, settings }: ServerContext, { hub, members }: Pick<ServerOptions, "hub" | "members">): Disposable {
+  const initialLastIndex = raft.status().lastLogIndex;
+  let isReplayDone = initialLastIndex === 0;
   let known = { name: "", term: 0 };
   const subscriptions = [
     raft.onLeadership(({ role, term, leader: now }) => {
-      if (role === "candidate") journal.note({ kind: "election", term, candidate: settings.nodeName });
+      if (role === "candidate") journal.record({ kind: "election", term, candidate: settings.nodeName });
       const name = raft.status().configuration.servers.find(({ id }) => id === now?.id)?.name ?? now?.id ?? "";
       if (name === known.name && (name === "" || term === known.term)) return;
       known = { name, term };
-      journal.note({ kind: "leader", term, leader: name });
+      journal.record({ kind: "leader", term, leader: name });
     }),
-    members?.onNews?.((news) => journal.note(news)),
+    members?.onNews?.((subscription) => journal.record(subscription)),
     hub.onEvents((events) => {
-      isNews ||= raft.status().appliedIndex >= heldBefore;
+      isReplayDone ||= raft.status().appliedIndex >= initialLastIndex;
       for (const event of events) {
-        if (event.kind === "restored") journal.note({ kind: "restore" });
-        else if (event.kind === "happened" && isNews) journal.note(settings.journalValues === false ? withoutValues(event.what) : event.what);
+        if (event.kind === "restored") journal.record({ kind: "restore" });
+        else if (event.kind === "happened" && isReplayDone) journal.record(settings.journalValues === false ? withoutValues(event.what) : event.what);
       }
     }),
   ];
@@ -43,31 +46,34 @@ function withoutValues(what: Happening): Happening {
   return what.kind === "key" ? { ...what, value: undefined, before: undefined } : what;
 }
 
-/** What the token may see of the journal. Waits for news where there is none, and then a moment longer, so that a busy store makes no busy reader. */
+/**
+ * Returns the journal events that the token may read, blocking if there are none. Pauses briefly
+ * after each wake-up, so that a busy store does not cause a busy loop.
+ */
 export async function readJournal({ journal, access, platform: { clock } }: ServerContext, request: RequestOf<"Journal.Read">): Promise<JournalPage> {
   // An event reveals the name of its key, unless the request already names exactly that key.
   const keyAccess = (what: Happening): "read" | "list" => (access.settings.needsKeyList && what.kind === "key" && what.key !== request.key ? "list" : "read");
   const asked = { ...request, key: request.key };
-  const until = clock.now() + Math.min(request.waitMs, maxJournalWaitMs);
+  const until = clock.now() + Math.min(request.waitMs, MAX_JOURNAL_WAIT_MS);
   for (;;) {
     // Resolved again after each wait, in case the token was deleted or changed meanwhile.
-    const may = access.settings.enabled ? access.tokens.authorizer(request.options.token) : undefined;
-    const isVisible = (what: Happening): boolean => may === undefined || seesHappening(may, what, keyAccess(what));
+    const authorizer = access.settings.enabled ? access.tokens.authorizer(request.options.token) : undefined;
+    const isVisible = (what: Happening): boolean => authorizer === undefined || canReadJournalEvent(authorizer, what, keyAccess(what));
     const page = journal.read(asked, isVisible);
-    const leftMs = until - clock.now();
-    if (page.events.length > 0 || page.hasGap || leftMs <= 0) return page;
-    await next(journal, clock, leftMs);
-    await new Promise<void>((resolve) => void clock.after(Math.min(journalPauseMs, leftMs), resolve));
+    const remainingMs = until - clock.now();
+    if (page.events.length > 0 || page.hasGap || remainingMs <= 0) return page;
+    await waitForEvent(journal, clock, remainingMs);
+    await new Promise<void>((resolve) => void clock.after(Math.min(JOURNAL_BATCH_DELAY_MS, remainingMs), resolve));
   }
 }
 
-function next(journal: Journal, clock: ServerContext["platform"]["clock"], withinMs: number): Promise<void> {
+function waitForEvent(journal: Journal, clock: ServerContext["platform"]["clock"], withinMs: number): Promise<void> {
   return new Promise((resolve) => {
     const timer = clock.after(withinMs, () => {
-      news[Symbol.dispose]();
+      subscription[Symbol.dispose]();
       resolve();
     });
-    const news = journal.onNext(() => {
+    const subscription = journal.onNext(() => {
       timer[Symbol.dispose]();
       resolve();
     });
@@ -76,22 +82,25 @@ function next(journal: Journal, clock: ServerContext["platform"]["clock"], withi
 
 type Authorizer = ReturnType<ServerContext["access"]["tokens"]["authorizer"]>;
 
-/** The rights that the same facts want where they are read otherwise. */
-export function seesHappening(may: Authorizer, what: Happening, keyAccess: "read" | "list" = "read"): boolean {
+/**
+ * Returns true if the token may see the event. Requires the same permissions as reading the
+ * underlying data.
+ */
+export function canReadJournalEvent(authorizer: Authorizer, what: Happening, keyAccess: "read" | "list" = "read"): boolean {
   switch (what.kind) {
     case "key":
-      return may.allows("key", what.key, keyAccess);
+      return authorizer.allows("key", what.key, keyAccess);
     case "check":
-      return may.allows("node", what.node, "read") && (what.service === "" || may.allows("service", what.service, "read"));
+      return authorizer.allows("node", what.node, "read") && (what.service === "" || authorizer.allows("service", what.service, "read"));
     case "member":
-      return may.allows("node", what.node, "read");
+      return authorizer.allows("node", what.node, "read");
     case "suspicion":
-      return [what.node, ...what.accusers].every((name) => may.allows("node", name, "read"));
+      return [what.node, ...what.accusers].every((name) => authorizer.allows("node", name, "read"));
     case "leader":
     case "election":
     case "deployment":
     case "restore":
-      return may.allowsWhole("operator", "read");
+      return authorizer.allowsGlobal("operator", "read");
     default:
       return unreachable(what);
   }

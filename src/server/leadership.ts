@@ -1,6 +1,6 @@
 import type { LeadershipView, RaftNode } from "../cluster/raft/index.ts";
 
-/** Who leads, as raft last told; asked on every call, so it is kept at hand. */
+/** Caches Raft's view of the leader, which every call needs. */
 export class Leadership implements Disposable {
   #view: LeadershipView;
   readonly #waiters = new Set<() => void>();
@@ -14,7 +14,8 @@ export class Leadership implements Disposable {
         this.#view = now;
         this.#wake();
       }),
-      // A server that is new knows its leader before it knows where the leader is.
+      // A new server learns the leader's ID before its address, which arrives with the
+      // configuration.
       raft.onConfiguration(() => {
         const status = raft.status();
         this.#view = { role: status.role, term: status.term, leader: status.leader };

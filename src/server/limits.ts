@@ -1,109 +1,175 @@
-/** Blocking queries waiting at a time: ten thousand are the design's aim; beyond this the answer is 429. */
-export const maxWaiters = 131_072;
+/**
+ * Maximum concurrent blocking queries; further ones get status 429. The design target is ten
+ * thousand.
+ */
+export const MAX_BLOCKING_QUERIES = 131_072;
 /** Keys and values that one transaction may read. Its 64 operations can each return a whole tree. */
 export const MAX_TXN_READ_BYTES = 64 * 1024 * 1024;
 /** Characters that one field of a prepared query template may expand to. */
 export const MAX_QUERY_FIELD_LENGTH = 64 * 1024;
-/** How long one turn of the loop may answer blocking queries that one change woke, milliseconds, and how many are answered between looks at the clock. */
-export const wakeSliceMs = 5;
-export const wakeLook = 16;
 /**
- * When a lock was given back, who waited longest has this long to take it before the others hear of it too, and as long to give it back before they hear who has
- * it. Of one that changes hands all the time they hear after the other at the latest.
+ * Time slice for responding to woken blocking queries, and the number of queries handled between
+ * clock checks.
  */
-export const lockTurnMs = 20;
-export const lockHoldBackMs = 250;
-/** A server that has known no leader for so long is cut off: an election takes less. Whoever waits there for news asks another one then. */
-export const contactLostMs = 5_000;
-/** Consul waits 5 minutes when a blocking query says nothing, and 10 at most. */
-export const defaultWaitMs = 300_000;
-export const maxWaitMs = 600_000;
-/** A wait is spread by up to this part of it, so that clients that began together do not come back together. Consul's jitter. */
-export const waitJitterFraction = 16;
-/** Pause before a call that met a change of leader is tried again, at most; the exact one is chosen at random. */
-export const retryPauseMs = 100;
-/** How long a write waits for the answer of a leader after another one is known: its answer may have been sent already. */
-export const movedGraceMs = 500;
-/** Sessions outlive their TTL up to this many times: renewals may be late. Consul's multiplier. */
-export const ttlMultiplier = 2;
-export const sessionTtlMaxMs = 24 * 3_600_000;
-/** How long the leader gathers coordinates before it writes them, how many it writes at a time, and how many it keeps. Consul's numbers. */
-export const coordinatePeriodMs = 5_000;
-export const coordinateBatch = 128;
-export const maxCoordinates = 640 * 64;
-/** Attempts to end a session whose TTL ran out, and the pause after the first; doubled each time. Consul's numbers. */
-export const maxInvalidateAttempts = 6;
-export const invalidateRetryMs = 10_000;
-/** Deletes stay visible to watchers of their prefix so long, collected in steps. Consul's tombstone TTL and granularity. */
-export const tombstoneTtlMs = 15 * 60_000;
-export const tombstoneGranularityMs = 30_000;
-/** A removal from the catalog is kept in mind so long: an agent that is away for longer is forgotten by the pool too (`deadAfterMs`). */
-export const removalTtlMs = 72 * 3_600_000;
-/** How often the leader looks for older ones. */
-export const removalLookMs = 3_600_000;
-/** How often the leader removes tokens that have expired, which are refused from the moment on, and those of removed nodes. */
-export const expiredTokensLookMs = 5_000;
-/** Pause after access control was copied from the primary datacenter, so that many changes make few copies, and after a failure. Consul copies once a second at most. */
-export const aclReplicationPauseMs = 1_000;
-export const aclReplicationRetryMs = 5_000;
-/** How often the leader compares the servers it knows with the catalog. Consul's reconcile interval. */
-export const reconcileIntervalMs = 60_000;
-/** After a comparison of all members with the catalog, the next one waits this many times as long as that took. */
-export const reconcileRest = 4;
-/** Members that are compared at a time: what is written of them shares a round of the log, and no turn of the event loop gets long. */
-export const reconciledAtOnce = 64;
-/** In any half minute the leader lets at most this share of the members fail in the catalog, but always so many: what falls silent all at once is mostly back soon. */
-export const massFailedShare = 0.25;
-export const massFailedLeast = 8;
-export const massFailedWindowMs = 30_000;
-/** How often it looks whether a server went silent: a share of `failedAfterMs`. */
-export const memberCheckMs = 1_000;
-/** A server out of contact for so long counts as failed: what Consul's gossip needs to notice it on a LAN, or so. */
-export const failedAfterMs = 10_000;
+export const WAKE_SLICE_MS = 5;
+export const WAKES_PER_CLOCK_CHECK = 16;
 /**
- * Tasks of a member are run elsewhere when it has been suspected for so long, by so many: as long as gossip takes to declare a member of a small pool dead. In a
- * pool of thousands it takes three times as long, since refuting takes longer there.
+ * After a lock is released, the longest waiter has `LOCK_TURN_MS` to acquire it, and as long again
+ * to release it, before other waiters are notified. If the lock keeps changing hands, they are
+ * notified after at most `LOCK_HOLD_BACK_MS`.
  */
-export const presumedLostMs = 5_000;
-export const presumedLostAccusers = 2;
-/** How often the leader looks at suspicions while there are any. */
-export const suspicionLookMs = 500;
-/** A server that has not answered the leader for so long gets new tasks last. Several heartbeats; one that is only slow misses little. */
-export const silentServerMs = 2_000;
-/** A failed server is removed by autopilot on its own only after this, serf's `reconnect_timeout`; sooner when a new server takes its place. */
-export const deadAfterMs = 72 * 3_600_000;
-/** With a gossip pool, which tells when it comes back, a failed server is removed after this. Consul's autopilot looks every 10 s. */
-export const pooledDeadAfterMs = 10_000;
-/** A server's word to begin a cluster with certain others holds for so long, and whoever gathers such words begins within the half of it. */
-export const pledgeMs = 10_000;
-/** How often a server that waits for others looks whether they are there. */
-export const foundingIntervalMs = 1_000;
-/** How often autopilot asks the servers how they are, and acts on it. Consul's `ServerHealthInterval`. */
-export const healthIntervalMs = 2_000;
-/** Pause before duties of a new leader that failed to start are tried again. */
-export const dutiesRetryMs = 1_000;
-/** Keys under lock-delay remembered; the soonest to end are forgotten first. */
-export const maxLockDelays = 65_536;
-/** How often a server without a leader calls at the addresses it knows. */
-export const contactIntervalMs = 1_000;
-/** How often the leader looks whether a server announced another address than raft's configuration has. */
-export const addressCheckMs = 2_000;
-/** A restore comes through the log in entries of this size: each is taken in within a few milliseconds on every server… */
-export const restorePieceBytes = 128 * 1024;
-/** …and so many are on their way at a time. */
-export const restoreAhead = 16;
-/** A longer name of a query is not searched by a template's expression: host names end at 253 characters. */
-export const maxTemplateName = 1024;
-/** A template's brackets, calls and texts within each other: deeper ones are refused, since each takes room on the stack. */
-export const maxTemplateDepth = 128;
-/** Different reads that are held for others who ask the same, and rows in all of them: with their texts a kilobyte each. They go with the next change of the catalog. */
-export const maxSharedReads = 1_024;
-export const maxSharedRows = 20_000;
-/** How long one read of the journal waits, and how long it gathers when something has come: readers hear at most four times a second. */
-export const maxJournalWaitMs = 20_000;
-export const journalPauseMs = 250;
-/** How long somebody waits for an entry to follow. */
-export const maxTraceWaitMs = 10_000;
+export const LOCK_TURN_MS = 20;
+export const LOCK_HOLD_BACK_MS = 250;
+/**
+ * A server without a known leader for this long is considered partitioned, since elections are
+ * faster. Its blocking queries then fail so that clients try another server.
+ */
+export const LEADER_CONTACT_TIMEOUT_MS = 5_000;
+/** Consul's default (5 minutes) and maximum (10 minutes) wait for a blocking query. */
+export const DEFAULT_QUERY_WAIT_MS = 300_000;
+export const MAX_QUERY_WAIT_MS = 600_000;
+/**
+ * Waits are extended by a random jitter of up to 1/16, as in Consul, so that clients do not return
+ * in lockstep.
+ */
+export const WAIT_JITTER_DIVISOR = 16;
+/** Maximum random delay before retrying a call that was interrupted by a leader change. */
+export const FORWARD_RETRY_DELAY_MS = 100;
+/**
+ * How long a forwarded write waits for the old leader's response, which may be in flight, after a
+ * new leader is known.
+ */
+export const LEADER_CHANGE_GRACE_MS = 500;
+/** Sessions expire after this multiple of their TTL, to tolerate late renewals. Matches Consul. */
+export const SESSION_TTL_MULTIPLIER = 2;
+export const MAX_SESSION_TTL_MS = 24 * 3_600_000;
+/** The flush interval, batch size and queue limit for coordinate updates. These match Consul. */
+export const COORDINATE_FLUSH_INTERVAL_MS = 5_000;
+export const COORDINATE_BATCH_SIZE = 128;
+export const MAX_PENDING_COORDINATES = 640 * 64;
+/**
+ * Attempts to destroy an expired session, and the initial retry delay, which doubles each time.
+ * These match Consul.
+ */
+export const MAX_INVALIDATE_ATTEMPTS = 6;
+export const INVALIDATE_RETRY_MS = 10_000;
+/**
+ * How long deletions stay visible to prefix watchers, and the garbage collection interval. These
+ * match Consul's tombstone TTL and granularity.
+ */
+export const TOMBSTONE_TTL_MS = 15 * 60_000;
+export const TOMBSTONE_GRANULARITY_MS = 30_000;
+/**
+ * How long catalog removals are recorded. An agent that is offline for longer is also reaped from
+ * the gossip pool (`DEAD_SERVER_TIMEOUT_MS`).
+ */
+export const REMOVAL_TTL_MS = 72 * 3_600_000;
+/** How often the leader checks for expired removal records. */
+export const REMOVAL_GC_INTERVAL_MS = 3_600_000;
+/**
+ * How often the leader deletes expired tokens and tokens of removed nodes. An expired token is
+ * rejected even before it is deleted.
+ */
+export const TOKEN_GC_INTERVAL_MS = 5_000;
+/**
+ * The delay after a successful ACL replication round, which batches changes, and after a failed
+ * one. Consul replicates at most once per second.
+ */
+export const ACL_REPLICATION_DELAY_MS = 1_000;
+export const ACL_REPLICATION_RETRY_MS = 5_000;
+/** How often the leader fully reconciles members with the catalog. Matches Consul. */
+export const MEMBER_RECONCILE_INTERVAL_MS = 60_000;
+/** The pause between back-to-back reconciliations, as a multiple of the previous run's duration. */
+export const RECONCILE_PAUSE_FACTOR = 4;
+/**
+ * Members reconciled concurrently. Their writes share a Raft round, and the event loop is not
+ * blocked for long.
+ */
+export const RECONCILE_BATCH_SIZE = 64;
+/**
+ * In each window, the leader marks at most this fraction of members as failed, but always allows
+ * the minimum count. Mass failures are usually transient.
+ */
+export const MASS_FAILURE_FRACTION = 0.25;
+export const MASS_FAILURE_MIN_COUNT = 8;
+export const MASS_FAILURE_WINDOW_MS = 30_000;
+/** How often the leader checks for member changes. A fraction of the server failure timeout. */
+export const MEMBER_CHECK_INTERVAL_MS = 1_000;
+/**
+ * A server that is out of contact for this long counts as failed. Roughly Consul's failure
+ * detection time on a LAN.
+ */
+export const SERVER_FAILURE_TIMEOUT_MS = 10_000;
+/**
+ * A member's tasks are rescheduled once this many peers have suspected it for this long. Gossip
+ * takes about as long to declare a member dead in a small pool, and three times as long in a pool
+ * of thousands, where refutation is slower.
+ */
+export const PRESUMED_LOST_MS = 5_000;
+export const PRESUMED_LOST_ACCUSERS = 2;
+/** How often the leader polls gossip suspicions while any exist. */
+export const SUSPICION_POLL_MS = 500;
+/**
+ * A server that has not responded to the leader for this long is scheduled last. Spans several
+ * heartbeats, and a false positive costs little.
+ */
+export const UNRESPONSIVE_SERVER_MS = 2_000;
+/**
+ * Autopilot removes a failed server after this long (Serf's `reconnect_timeout`), or sooner if a
+ * new server replaces it.
+ */
+export const DEAD_SERVER_TIMEOUT_MS = 72 * 3_600_000;
+/**
+ * With a gossip pool, which reports when a server returns, a failed server is removed after this
+ * long. Consul's autopilot checks every 10 s.
+ */
+export const GOSSIP_DEAD_SERVER_TIMEOUT_MS = 10_000;
+/**
+ * How long a bootstrap promise is valid. The coordinator must bootstrap within half of this time.
+ */
+export const BOOTSTRAP_PROMISE_TTL_MS = 10_000;
+/** How often a server with `bootstrap_expect` checks whether enough servers have joined. */
+export const BOOTSTRAP_POLL_MS = 1_000;
+/**
+ * How often autopilot polls server health and acts on it. Matches Consul's `ServerHealthInterval`.
+ */
+export const AUTOPILOT_INTERVAL_MS = 2_000;
+/** Delay before a new leader retries starting its background tasks. */
+export const LEADER_TASKS_RETRY_MS = 1_000;
+/** Maximum number of tracked lock delays. Those closest to expiry are evicted first. */
+export const MAX_LOCK_DELAYS = 65_536;
+/** How often a server without a leader dials its known peers. */
+export const PEER_DIAL_INTERVAL_MS = 1_000;
+/** How often the leader compares advertised server addresses with the Raft configuration. */
+export const ADDRESS_CHECK_INTERVAL_MS = 2_000;
+/**
+ * Size of each log entry of a snapshot restore. Small enough for a server to apply in a few
+ * milliseconds.
+ */
+export const RESTORE_CHUNK_BYTES = 128 * 1024;
+/** Maximum number of restore chunks in flight. */
+export const MAX_RESTORE_CHUNKS_IN_FLIGHT = 16;
+/**
+ * Longer query names are not matched against a template's regular expression. Host names have at
+ * most 253 characters.
+ */
+export const MAX_TEMPLATE_NAME_LENGTH = 1024;
+/** Maximum nesting of parentheses, calls and strings in a template, to prevent stack overflow. */
+export const MAX_TEMPLATE_DEPTH = 128;
+/**
+ * Maximum entries and total rows (about 1 KiB each) in the shared read cache. Any catalog change
+ * clears it.
+ */
+export const MAX_SHARED_READS = 1_024;
+export const MAX_SHARED_ROWS = 20_000;
+/**
+ * The maximum wait of a journal read, and the batching delay after an event arrives. Readers get at
+ * most four responses per second.
+ */
+export const MAX_JOURNAL_WAIT_MS = 20_000;
+export const JOURNAL_BATCH_DELAY_MS = 250;
+/** Maximum time to wait for a log entry to trace. */
+export const MAX_TRACE_WAIT_MS = 10_000;
 /** How often the leader queries the servers' versions until all of them are upgraded. */
 export const VERSION_POLL_MS = 500;
 /** How long a new leader holds version-dependent writes while a server has not responded. */

@@ -1,24 +1,33 @@
 import type { ReadMeta, RequestOf } from "../model/index.ts";
 import type { Access } from "./access/access.ts";
-import type { LocalExecution, QueryExecutions } from "./endpoints/query-execute.ts";
-import { READS, type ReadMethodName, type ValueOf } from "./endpoints/reads.ts";
+import type { LocalExecution, PreparedQueryExecutor } from "./endpoints/query-execute.ts";
+import { READ_HANDLERS, type ReadMethodName, type ValueOf } from "./endpoints/reads.ts";
 import { type StateStore, WatchSet } from "./state/index.ts";
 
-/** What a read of the state at hand found. */
+/** The result of a read from local state. */
 export interface LocalRead<M extends ReadMethodName> {
   readonly value: ValueOf<M>;
   readonly meta: ReadMeta;
-  /** Calls once, when anything that was read has changed, or when the state was replaced. To be armed in the turn of the read, if at all. */
+  /**
+   * Calls `changed` once when the data changes or the state is replaced. Must be called in the same
+   * tick as the read.
+   */
   watch(changed: () => void): Disposable;
 }
 
-/** Stale reads without a promise, for whoever answers thousands a second in this process. The request's options are not looked at: no filter, no wait. */
+/**
+ * Synchronous stale reads for high-throughput callers in this process. Ignores the request's filter
+ * and wait options.
+ */
 export interface LocalReads {
   read<M extends ReadMethodName>(method: M, request: RequestOf<M>): LocalRead<M>;
   contact(): Omit<ReadMeta, "index">;
-  /** A prepared query; `undefined` when other datacenters would have to be asked. Throws `not-found`. */
+  /**
+   * Executes a prepared query. Returns `undefined` if it needs to fail over to another datacenter.
+   * Throws `not-found`.
+   */
   execute(request: RequestOf<"Query.Execute">): LocalExecution | undefined;
-  /** Whether rights decide what is read: they may change when nothing else does. */
+  /** True if ACLs are enabled, in which case results can change without a change to the data. */
   readonly isGuarded: boolean;
 }
 
@@ -27,12 +36,15 @@ interface LocalReadsOptions {
   readonly access: Access;
 }
 
-/** `contact`: what this server knows of the leader; a time beyond all bounds when it has never heard of one. */
-export function localReads({ state, access }: LocalReadsOptions, contact: () => Omit<ReadMeta, "index">, executions: QueryExecutions): LocalReads {
+/**
+ * Creates the local read interface. `contact` reports the last leader contact, with a maximal time
+ * if there has been none.
+ */
+export function createLocalReads({ state, access }: LocalReadsOptions, contact: () => Omit<ReadMeta, "index">, executions: PreparedQueryExecutor): LocalReads {
   return {
     read(method, request) {
       const watch = new WatchSet();
-      const guarded = access.guard(method, request, (looked) => READS[method](state, request, looked));
+      const guarded = access.guard(method, request, (watchSet) => READ_HANDLERS[method](state, request, watchSet));
       const { value, index, shown } = guarded(watch);
       return { value, meta: { index: shown ?? index, ...contact() }, watch: (changed) => watch.wait(changed) };
     },

@@ -1,7 +1,7 @@
 import type { Clock } from "../lib/platform/index.ts";
 import type { ByteString } from "../lib/util/byte-string.ts";
 import { Heap, type HeapItem } from "../lib/util/heap.ts";
-import { maxLockDelays } from "./limits.ts";
+import { MAX_LOCK_DELAYS } from "./limits.ts";
 
 interface Delay extends HeapItem {
   readonly key: ByteString;
@@ -9,8 +9,9 @@ interface Delay extends HeapItem {
 }
 
 /**
- * Keys that nobody may lock for a while, since a session that held them ended without a word. Consul api-docs, sessions.
- * In memory on every server, filled as commits are applied: so a new leader knows those of its predecessor.
+ * Tracks keys under lock-delay, which cannot be locked for a while after their session is
+ * invalidated. Every server keeps this in memory as it applies commits, so a new leader already
+ * knows the delays.
  */
 export class LockDelays {
   readonly #clock: Clock;
@@ -24,33 +25,33 @@ export class LockDelays {
   hold(key: ByteString, delayNs: number): void {
     const until = this.#clock.now() + delayNs / 1e6;
     const before = this.#byKey.get(key);
-    if (before !== undefined) this.#forget(before);
+    if (before !== undefined) this.#remove(before);
     this.#sweep();
-    if (this.#byKey.size >= maxLockDelays) {
+    if (this.#byKey.size >= MAX_LOCK_DELAYS) {
       const soonest = this.#heap.peek();
-      if (soonest !== undefined) this.#forget(soonest);
+      if (soonest !== undefined) this.#remove(soonest);
     }
     const delay: Delay = { key, until, heapAt: -1 };
     this.#byKey.set(key, delay);
     this.#heap.add(delay);
   }
 
-  holds(key: ByteString): boolean {
+  isDelayed(key: ByteString): boolean {
     const delay = this.#byKey.get(key);
     return delay !== undefined && delay.until > this.#clock.now();
   }
 
   /** Ends all delays. */
   clear(): void {
-    for (const delay of [...this.#byKey.values()]) this.#forget(delay);
+    for (const delay of [...this.#byKey.values()]) this.#remove(delay);
   }
 
   #sweep(): void {
     const now = this.#clock.now();
-    for (let next = this.#heap.peek(); next !== undefined && next.until <= now; next = this.#heap.peek()) this.#forget(next);
+    for (let next = this.#heap.peek(); next !== undefined && next.until <= now; next = this.#heap.peek()) this.#remove(next);
   }
 
-  #forget(delay: Delay): void {
+  #remove(delay: Delay): void {
     this.#heap.remove(delay);
     this.#byKey.delete(delay.key);
   }

@@ -1,20 +1,20 @@
 import type { NodeId } from "../lib/util/ids.ts";
 
-/** A server or agent as whoever watches the members sees it. */
+/** A server or client agent in the cluster's member list. */
 export interface Member {
   readonly id: NodeId;
   readonly name: string;
-  /** `ip:port` of its server port; where a client gossips. */
+  /** The `ip:port` of a server's RPC port, or of a client's gossip port. */
   readonly address: string;
   readonly server: boolean;
   readonly status: "alive" | "leaving" | "failed" | "left";
   readonly voter: boolean;
   /** Milliseconds since it failed, by this server's clock; 0 while it is alive. */
   readonly failedForMs: number;
-  /** Of Consul, as it says itself; empty when it does not. */
+  /** The Consul version that it advertises, or empty. */
   readonly version: string;
-  /** How many servers it waits for before the first election (`-bootstrap-expect`); 0: it does not say. */
+  /** Its `-bootstrap-expect` value, or 0 if not set. */
   readonly expect: number;
-  /** Whether it makes a cluster of itself alone. */
+  /** True if it runs with `-bootstrap`. */
   readonly bootstrap: boolean;
 }

@@ -1,58 +1,61 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
 import { perObject } from "../lib/util/per-object.ts";
-import type { Member, MemberSource, PoolAgent } from "./ports.ts";
+import type { Member, MemberSource, PoolAgent } from "./interfaces.ts";
 import type { RaftMembers } from "./raft-members.ts";
 
-/** An agent that is no server has no vote, whatever raft's configuration says. */
-const voteless = perObject((agent: PoolAgent): Member => ({ ...agent, voter: false }));
+/** Converts a pool agent to a non-voting member. Only servers can vote. */
+const toNonVoter = perObject((agent: PoolAgent): Member => ({ ...agent, voter: false }));
 
 interface PoolMembers {
   readonly pool: readonly PoolAgent[];
-  /** Their ids. */
+  /** The voters' IDs, joined into a cache key. */
   readonly voters: string;
   readonly members: readonly Member[];
-  /** Ids of the servers among them. */
+  /** IDs of the members that are servers. */
   readonly servers: ReadonlySet<string>;
 }
 
 /**
- * Who is there: the LAN pool's agents, and servers of raft's configuration that the pool does not know (it may not have heard of them yet, or
- * there is no pool), as raft's own contact tells of them.
+ * The cluster's member list: the agents in the LAN pool, plus any servers in the Raft configuration
+ * that the pool does not know. The status of those servers comes from Raft.
  */
 export class Members {
   readonly #raft: RaftNode;
-  readonly #inRaft: RaftMembers;
+  readonly #raftMembers: RaftMembers;
   readonly #pool: MemberSource | undefined;
-  /** The pool's agents as they were last made members: the pool gives the same list until somebody has changed, and many look at it. */
-  #last: PoolMembers | undefined;
+  /** Caches the converted member list. The pool returns the same array until a member changes. */
+  #cached: PoolMembers | undefined;
 
   constructor(options: { readonly raft: RaftNode; readonly inRaft: RaftMembers; readonly pool: MemberSource | undefined }) {
     this.#raft = options.raft;
-    this.#inRaft = options.inRaft;
+    this.#raftMembers = options.inRaft;
     this.#pool = options.pool;
   }
 
-  /** Whether there is a pool, which hears of a death sooner than raft and tells of servers that come back. */
+  /**
+   * True if there is a gossip pool, which detects failures sooner than Raft and reports returning
+   * servers.
+   */
   get pooled(): boolean {
     return this.#pool !== undefined;
   }
 
   members(): readonly Member[] {
     const pool = this.#pool?.members() ?? [];
-    if (pool.length === 0) return this.#inRaft.members();
+    if (pool.length === 0) return this.#raftMembers.members();
     const { configuration } = this.#raft.status();
     const voters = new Set(configuration.servers.flatMap(({ id, suffrage }) => (suffrage === "voter" ? [id] : [])));
     const key = [...voters].join();
-    if (this.#last?.pool !== pool || this.#last.voters !== key) {
-      const members = pool.map((agent) => (agent.server && voters.has(agent.id) ? { ...agent, voter: true } : voteless(agent)));
-      this.#last = { pool, voters: key, members, servers: new Set(members.flatMap(({ id, server }) => (server ? [id] : []))) };
+    if (this.#cached?.pool !== pool || this.#cached.voters !== key) {
+      const members = pool.map((agent) => (agent.server && voters.has(agent.id) ? { ...agent, voter: true } : toNonVoter(agent)));
+      this.#cached = { pool, voters: key, members, servers: new Set(members.flatMap(({ id, server }) => (server ? [id] : []))) };
     }
-    const { members, servers } = this.#last;
-    const others = this.#inRaft.members().filter(({ id }) => !servers.has(id));
+    const { members, servers } = this.#cached;
+    const others = this.#raftMembers.members().filter(({ id }) => !servers.has(id));
     return others.length === 0 ? members : [...members, ...others];
   }
 
-  /** One for each server: the living one where a machine has changed its name. */
+  /** Returns one member per server ID, preferring the live one if a server was renamed. */
   servers(): readonly Member[] {
     const byId = new Map<string, Member>();
     for (const member of this.members()) {

@@ -12,7 +12,7 @@ export function findNodeIdConflict({ state, members }: Pick<ServerContext, "stat
   if (holderName === undefined || holderName.toLowerCase() === node.node.toLowerCase()) return undefined;
   const alive = members.members().filter(({ id, status }) => status === "alive" && isSameUuid(id, node.id));
   const holder = alive.find(({ name }) => name === holderName);
-  // An agent that was restarted under a new name has the address of its former self.
+  // An agent that restarted under a new name still has the same address.
   const isRenamed = alive.some(({ name, address }) => name === node.node && address === holder?.address);
   if (holder === undefined || isRenamed) return undefined;
   return (

@@ -1,19 +1,20 @@
 import type { Clock } from "../lib/platform/index.ts";
 import { perObject } from "../lib/util/per-object.ts";
-import { presumedLostAccusers, presumedLostMs, suspicionLookMs } from "./limits.ts";
-import type { Member, MemberSource } from "./ports.ts";
+import { PRESUMED_LOST_ACCUSERS, PRESUMED_LOST_MS, SUSPICION_POLL_MS } from "./limits.ts";
+import type { Member, MemberSource } from "./interfaces.ts";
 
 const asFailed = perObject((member: Member): Member => ({ ...member, status: "failed" }));
 
 /**
- * Members that have not answered for a while, though gossip has not declared them dead yet. It hesitates, the more the larger the pool is, since the catalog drops
- * the sessions of who is dead. A task that runs elsewhere too soon costs less: its node keeps it, or gives it up, when it comes back.
+ * Treats long-suspected members as failed before gossip declares them dead. Gossip is conservative,
+ * especially in large pools, because a death invalidates the node's sessions. Rescheduling a task
+ * too early costs less: the node keeps or stops the task when it returns.
  */
-export class PresumedLost {
+export class LostMemberDetector {
   readonly #pool: MemberSource | undefined;
   readonly #clock: Pick<Clock, "after">;
   #lastNames = "";
-  /** Counts changes of the lost members, including those that only `judge` saw between two polls. */
+  /** Counts changes of the lost members, including those that only `markLost` saw between two polls. */
   #version = 0;
 
   constructor(pool: MemberSource | undefined, clock: Pick<Clock, "after">) {
@@ -21,30 +22,30 @@ export class PresumedLost {
     this.#clock = clock;
   }
 
-  /** The same members, those that are lost as failed ones. */
-  judge(members: readonly Member[]): readonly Member[] {
-    const lost = new Set(this.#names());
+  /** Returns the members, with those presumed lost marked as failed. */
+  markLost(members: readonly Member[]): readonly Member[] {
+    const lost = new Set(this.#lostNames());
     return lost.size === 0 ? members : members.map((member) => (member.status === "alive" && lost.has(member.name) ? asFailed(member) : member));
   }
 
-  /** Called when others are lost than before, and when the members themselves change. */
+  /** Calls the listener when the members or the set of lost members change. */
   onChange(listener: () => void): Disposable {
     let timer: Disposable | undefined;
     let notified = this.#version;
-    const look = (): void => {
+    const poll = (): void => {
       timer = undefined;
-      const lost = this.#names();
+      const lost = this.#lostNames();
       const hasChanged = this.#version !== notified;
       notified = this.#version;
       if (hasChanged) listener();
-      // A suspicion ends without a word.
-      if ((this.#pool?.suspicions?.().length ?? 0) > 0 || lost.length > 0) later();
+      // Keep polling, because no event signals the end of a suspicion.
+      if ((this.#pool?.suspicions?.().length ?? 0) > 0 || lost.length > 0) schedulePoll();
     };
-    const later = (): void => {
-      timer ??= this.#clock.after(suspicionLookMs, look);
+    const schedulePoll = (): void => {
+      timer ??= this.#clock.after(SUSPICION_POLL_MS, poll);
     };
-    const subscriptions = [this.#pool?.onChange(listener), this.#pool?.onSuspicion?.(later)];
-    later();
+    const subscriptions = [this.#pool?.onChange(listener), this.#pool?.onSuspicion?.(schedulePoll)];
+    schedulePoll();
     return {
       [Symbol.dispose]: () => {
         timer?.[Symbol.dispose]();
@@ -53,9 +54,9 @@ export class PresumedLost {
     };
   }
 
-  #names(): readonly string[] {
+  #lostNames(): readonly string[] {
     const suspicions = this.#pool?.suspicions?.() ?? [];
-    const names = suspicions.flatMap(({ name, forMs, accusers }) => (forMs >= presumedLostMs && accusers >= presumedLostAccusers ? [name] : []));
+    const names = suspicions.flatMap(({ name, forMs, accusers }) => (forMs >= PRESUMED_LOST_MS && accusers >= PRESUMED_LOST_ACCUSERS ? [name] : []));
     const joined = names.join();
     if (joined !== this.#lastNames) this.#version += 1;
     this.#lastNames = joined;

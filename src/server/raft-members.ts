@@ -2,12 +2,12 @@ import type { RaftNode } from "../cluster/raft/index.ts";
 import type { Clock } from "../lib/platform/index.ts";
 import { consulVersion } from "../model/index.ts";
 import type { Leadership } from "./leadership.ts";
-import type { Member } from "./ports.ts";
+import type { Member } from "./interfaces.ts";
 import type { StateStore } from "./state/index.ts";
 
 /**
- * The members as raft knows them: its configuration, and on the leader the time since each server's last answer.
- * A server that does not lead believes the catalog, where the leader notes what it sees.
+ * Derives members from the Raft configuration. The leader determines their status from the last
+ * contact. Followers use the status that the leader recorded in the catalog.
  */
 export class RaftMembers {
   readonly #raft: RaftNode;
@@ -40,7 +40,7 @@ export class RaftMembers {
     }
     const contact = new Map(status.peers.map((peer) => [peer.id, peer.lastContactMs]));
     return status.configuration.servers.map((server) => {
-      const silentMs = server.id === status.id ? 0 : this.#leadership.isLeader ? this.#silence(contact.get(server.id)) : this.#noted(server.name);
+      const silentMs = server.id === status.id ? 0 : this.#leadership.isLeader ? this.#timeSinceContact(contact.get(server.id)) : this.#timeSinceContactFromCatalog(server.name);
       const failedForMs = Math.max(0, silentMs - this.#failedAfterMs);
       const condition = silentMs > this.#failedAfterMs ? "failed" : "alive";
       const { id, name, address } = server;
@@ -49,12 +49,15 @@ export class RaftMembers {
     });
   }
 
-  /** A server that has not answered in this term counts from the beginning of the leadership. */
-  #silence(lastContactMs: number | undefined): number {
+  /**
+   * Returns the time since the last contact, or since this term began if the server has not
+   * responded yet.
+   */
+  #timeSinceContact(lastContactMs: number | undefined): number {
     return lastContactMs ?? this.#clock.now() - this.#leadingSince;
   }
 
-  #noted(name: string): number {
+  #timeSinceContactFromCatalog(name: string): number {
     const health = this.#state.health.node(name).value.find((check) => check.checkId === "serfHealth");
     return health?.status === "critical" ? this.#failedAfterMs + 1 : 0;
   }

@@ -9,19 +9,19 @@ import type { Read, ReadMeta, ReadOptions, RequestOf, ResponseOf } from "../mode
 import type { Access } from "./access/access.ts";
 import type { Requester } from "./access/gate.ts";
 import type { BlockingQueries, WaitBasis } from "./blocking.ts";
-import { Cancel, type OnCancel } from "./cancel.ts";
-import { READS, type ReadMethodName, type ValueOf } from "./endpoints/reads.ts";
-import { knowsSelections, selectionOf } from "./endpoints/select.ts";
+import { CallCancellation, type OnCancel } from "./cancel.ts";
+import { READ_HANDLERS, type ReadMethodName, type ValueOf } from "./endpoints/reads.ts";
+import { supportsSelection, compileSelection } from "./endpoints/select.ts";
 import type { Forwarder } from "./forward.ts";
 import type { Leadership } from "./leadership.ts";
-import { maxWaitMs } from "./limits.ts";
-import type { ServerMeters } from "./meters.ts";
+import { MAX_QUERY_WAIT_MS } from "./limits.ts";
+import type { ServerMetrics } from "./metrics.ts";
 import { SharedReads } from "./shared-reads.ts";
 import type { Indexed, StateStore, WatchSet } from "./state/index.ts";
 
-const ON_LEADER = { lastContactMs: 0, knownLeader: true } as const;
+const LEADER_CONTACT = { lastContactMs: 0, knownLeader: true } as const;
 
-export interface ReadsOptions {
+export interface ReadRouterOptions {
   readonly state: StateStore;
   readonly raft: RaftNode;
   readonly rpc: Rpc;
@@ -29,119 +29,124 @@ export interface ReadsOptions {
   readonly leadership: Leadership;
   readonly forwarder: Forwarder;
   readonly blocking: BlockingQueries;
-  readonly meters: ServerMeters;
+  readonly meters: ServerMetrics;
   readonly access: Access;
 }
 
 /**
- * Who answers a read, and when. Consul api-docs, consistency modes:
- * `default`: the leader by its lease, or after asking its quorum; `consistent`: the leader after asking its quorum;
- * `stale`: this server, with the time since it last heard from the leader, unless that is above `maxStaleMs`.
+ * Routes reads according to Consul's consistency modes. The leader serves `default` reads under its
+ * lease, or after confirming leadership with a quorum. It always confirms for `consistent` reads.
+ * Any server serves `stale` reads, unless its last leader contact is older than `maxStaleMs`.
  */
-export class Reads {
-  readonly #with: ReadsOptions;
+export class ReadRouter {
+  readonly #deps: ReadRouterOptions;
   readonly #filters = new FilterCache();
   readonly #shared: SharedReads;
-  #told: Read<unknown> | undefined;
+  #lastResponse: Read<unknown> | undefined;
 
-  constructor(options: ReadsOptions) {
-    this.#with = options;
+  constructor(options: ReadRouterOptions) {
+    this.#deps = options;
     this.#shared = new SharedReads(options.state);
   }
 
-  /** `forwarded`: another server asks, believing that this one leads; it is not sent on. */
-  answer<M extends ReadMethodName>(method: M, request: RequestOf<M>, onCancel: OnCancel, forwarded: boolean): Promise<ResponseOf<M>> {
-    this.#with.meters.query.add(1);
-    // What comes out is the method's own `Read`: its value was given by the method's own reader.
-    return this.#route(this.#callOf(method, request, onCancel, forwarded)) as Promise<ResponseOf<M>>;
+  /**
+   * Handles a read. `forwarded` means that another server sent it here as to the leader, so it is
+   * not forwarded again.
+   */
+  handleRead<M extends ReadMethodName>(method: M, request: RequestOf<M>, onCancel: OnCancel, forwarded: boolean): Promise<ResponseOf<M>> {
+    this.#deps.meters.query.add(1);
+    // The cast is safe because the value comes from this method's own handler.
+    return this.#route(this.#prepareRead(method, request, onCancel, forwarded)) as Promise<ResponseOf<M>>;
   }
 
   /**
-   * The same without a promise, where this server may answer by itself and need not ask its quorum: now, or when what it waits for has changed.
-   * `undefined` when that is not so.
+   * Fast path without promises, for reads that this server can serve without contacting a quorum.
+   * Returns the response, a pending response for a blocking query, or `undefined` if the fast path
+   * does not apply.
    */
-  look<M extends ReadMethodName>(method: M, request: RequestOf<M>, onCancel: OnCancel): ResponseOf<M> | Later<ResponseOf<M>> | undefined {
-    const call = this.#callOf(method, request, onCancel, false);
+  tryFastRead<M extends ReadMethodName>(method: M, request: RequestOf<M>, onCancel: OnCancel): ResponseOf<M> | Later<ResponseOf<M>> | undefined {
+    const call = this.#prepareRead(method, request, onCancel, false);
     const { consistency, minIndex } = call.options;
-    if (consistency === "consistent" || (consistency === "stale" ? !this.#freshEnough(call.options) : !this.#leads())) return undefined;
-    const { blocking, meters } = this.#with;
+    if (consistency === "consistent" || (consistency === "stale" ? !this.#freshEnough(call.options) : !this.#holdsLease())) return undefined;
+    const { blocking, meters } = this.#deps;
     meters.query.add(1);
-    const told = consistency === "stale" ? this.#toldStale : this.#toldByLeader;
+    const toResponse = consistency === "stale" ? this.#toStaleResponse : this.#toLeaderResponse;
     const result = blocking.now(minIndex, call.read);
-    // As above.
-    return (result === undefined ? this.#later(call, told) : told(result)) as ResponseOf<M> | Later<ResponseOf<M>>;
+    // The cast is safe for the same reason as in `handleRead`.
+    return (result === undefined ? this.#waitLocally(call, toResponse) : toResponse(result)) as ResponseOf<M> | Later<ResponseOf<M>>;
   }
 
-  /** Makes sure that this server may answer for the leader. Rejects with `not-leader` and `no-leader`. */
-  async asLeader(consistent: boolean): Promise<void> {
-    const { raft, leadership, clock, meters } = this.#with;
+  /** Confirms that this server is still the leader. Rejects with `not-leader` or `no-leader`. */
+  async confirmLeadership(consistent: boolean): Promise<void> {
+    const { raft, leadership, clock, meters } = this.#deps;
     if (!leadership.isLeader) throw new KvorumError("not-leader", "Not the leader");
     if (!consistent && raft.holdsLease()) return;
-    const began = clock.now();
+    const startedAt = clock.now();
     await raft.readBarrier();
-    meters.consistentRead.observe(clock.now() - began);
+    meters.consistentRead.observe(clock.now() - startedAt);
   }
 
-  /** What this server, leader or not, knows of the leader. */
+  /** Returns this server's last contact with the leader and whether a leader is known. */
   contact(): Omit<ReadMeta, "index"> {
-    const { leadership, raft } = this.#with;
-    if (leadership.isLeader) return ON_LEADER;
+    const { leadership, raft } = this.#deps;
+    if (leadership.isLeader) return LEADER_CONTACT;
     return { lastContactMs: Math.floor(raft.status().lastContactMs ?? Number.MAX_SAFE_INTEGER), knownLeader: leadership.view.leader !== undefined };
   }
 
-  #callOf<M extends ReadMethodName>(method: M, request: RequestOf<M>, onCancel: OnCancel, forwarded: boolean): RoutedRead<M> {
-    const asked: ReadOptions = (request as { readonly options: ReadOptions }).options;
-    // A transaction of reads does not wait.
-    const options = method === "Txn.Read" ? { ...asked, minIndex: 0 } : asked;
-    const found = (watch?: WatchSet, requester?: Requester): Indexed<ValueOf<M>> => READS[method](this.#with.state, request, watch, requester);
-    return { method, request, options, read: this.#guarded(method, request, options, found), onCancel, forwarded };
+  #prepareRead<M extends ReadMethodName>(method: M, request: RequestOf<M>, onCancel: OnCancel, forwarded: boolean): RoutedRead<M> {
+    const requested: ReadOptions = (request as { readonly options: ReadOptions }).options;
+    // Read-only transactions never block.
+    const options = method === "Txn.Read" ? { ...requested, minIndex: 0 } : requested;
+    const found = (watch?: WatchSet, requester?: Requester): Indexed<ValueOf<M>> => READ_HANDLERS[method](this.#deps.state, request, watch, requester);
+    return { method, request, options, read: this.#withAclAndSelection(method, request, options, found), onCancel, forwarded };
   }
 
   /**
-   * The selection that is asked for, of what the token may see. Readings are shared between tokens; a page of instances is not, since it is cut out of what its
-   * own reader may see. All pages come from one reading.
+   * Wraps a read with ACL filtering and the requested selection. Results are cached across tokens.
+   * With ACLs, instance pages are not, because they are cut after ACL filtering, but they share the
+   * underlying read.
    */
-  #guarded<M extends ReadMethodName>(
+  #withAclAndSelection<M extends ReadMethodName>(
     method: M,
     request: RequestOf<M>,
     options: ReadOptions,
     found: (watch?: WatchSet, requester?: Requester) => Indexed<ValueOf<M>>,
   ): (watch?: WatchSet) => Indexed<ValueOf<M>> {
-    const { access } = this.#with;
-    const select = (read: typeof found): typeof found => (knowsSelections(method) ? selected(read, () => selectionOf(method, request, this.#filters)) : read);
+    const { access } = this.#deps;
+    const select = (read: typeof found): typeof found => (supportsSelection(method) ? withSelection(read, () => compileSelection(method, request, this.#filters)) : read);
     if (method !== "Health.Instances") return access.guard(method, request, this.#shared.share({ method, request, options }, select(found)));
     const { nodeMeta } = request as RequestOf<"Health.Instances">;
     const all = this.#shared.share({ method, request: { nodeMeta }, options: { ...options, filter: "" } }, found);
     return access.settings.enabled ? select(access.guard(method, request, all)) : this.#shared.share({ method, request, options }, select(all));
   }
 
-  /** Whether this server may answer for the leader at once. */
-  #leads(): boolean {
-    return this.#with.leadership.isLeader && this.#with.raft.holdsLease();
+  /** Returns true if this server is the leader and holds the lease. */
+  #holdsLease(): boolean {
+    return this.#deps.leadership.isLeader && this.#deps.raft.holdsLease();
   }
 
-  /** Whether what is here is as new as a stale read wants it. */
+  /** Returns true if local state satisfies the read's staleness bound. */
   #freshEnough({ maxStaleMs }: ReadOptions): boolean {
     return maxStaleMs === undefined || this.contact().lastContactMs <= maxStaleMs;
   }
 
   async #route<M extends ReadMethodName>(call: RoutedRead<M>): Promise<Read<ValueOf<M>>> {
-    if (call.options.consistency === "stale" && this.#freshEnough(call.options)) return this.#stale(call);
-    if (call.forwarded) return this.#leading(call, call.options, call.onCancel);
-    const { clock, forwarder, rpc, blocking } = this.#with;
-    // The common case goes without the forwarder's bookkeeping: this server leads and need not wait.
-    if (call.options.consistency !== "consistent" && this.#leads()) {
+    if (call.options.consistency === "stale" && this.#freshEnough(call.options)) return this.#readStale(call);
+    if (call.forwarded) return this.#readAsLeader(call, call.options, call.onCancel);
+    const { clock, forwarder, rpc, blocking } = this.#deps;
+    // Fast path that bypasses the forwarder: this server is the leader and the read does not block.
+    if (call.options.consistency !== "consistent" && this.#holdsLease()) {
       const result = blocking.now(call.options.minIndex, call.read);
-      if (result !== undefined) return this.#toldByLeader(result);
+      if (result !== undefined) return this.#toLeaderResponse(result);
     }
-    const cancel = new Cancel();
+    const cancel = new CallCancellation();
     call.onCancel?.(cancel.fire);
-    const began = clock.now();
-    const left = (): ReadOptions => this.#leftOf(call.options, clock.now() - began);
+    const startedAt = clock.now();
+    const remainingOptions = (): ReadOptions => this.#withRemainingWait(call.options, clock.now() - startedAt);
     return forwarder.run({
-      here: () => this.#leading(call, left(), cancel.onCancel),
+      here: () => this.#readAsLeader(call, remainingOptions(), cancel.onCancel),
       there: async (leader, onCancel) => {
-        const options = left();
+        const options = remainingOptions();
         const request = { ...STABLE_SHAPE, ...call.request, options };
         const waitMs = options.minIndex === 0 ? 0 : options.maxWaitMs;
         return (await rpc.call(leader, call.method, request as RequestOf<M>, { waitMs, onCancel })) as Read<ValueOf<M>>;
@@ -151,66 +156,75 @@ export class Reads {
     });
   }
 
-  /** After a change of leader the client waits no longer than it wanted to. */
-  #leftOf(options: ReadOptions, passedMs: number): ReadOptions {
+  /**
+   * Subtracts the elapsed time from the wait, so that a leader change does not extend the client's
+   * timeout.
+   */
+  #withRemainingWait(options: ReadOptions, elapsedMs: number): ReadOptions {
     if (options.minIndex === 0) return options;
-    const wanted = options.maxWaitMs === 0 ? this.#with.blocking.defaultWaitMs : Math.min(maxWaitMs, options.maxWaitMs);
-    // 0 would stand for the default.
-    return { ...options, consistency: options.consistency === "stale" ? "default" : options.consistency, maxWaitMs: Math.max(1, Math.ceil(wanted - passedMs)) };
+    const wanted = options.maxWaitMs === 0 ? this.#deps.blocking.defaultWaitMs : Math.min(MAX_QUERY_WAIT_MS, options.maxWaitMs);
+    // Use at least 1 ms, because 0 selects the default wait.
+    return { ...options, consistency: options.consistency === "stale" ? "default" : options.consistency, maxWaitMs: Math.max(1, Math.ceil(wanted - elapsedMs)) };
   }
 
-  async #leading<M extends ReadMethodName>(call: RoutedRead<M>, options: ReadOptions, onCancel: OnCancel): Promise<Read<ValueOf<M>>> {
+  async #readAsLeader<M extends ReadMethodName>(call: RoutedRead<M>, options: ReadOptions, onCancel: OnCancel): Promise<Read<ValueOf<M>>> {
     const consistent = options.consistency === "consistent";
-    await this.asLeader(consistent);
-    let result = this.#with.blocking.now(options.minIndex, call.read);
+    await this.confirmLeadership(consistent);
+    let result = this.#deps.blocking.now(options.minIndex, call.read);
     if (result === undefined) {
       result = await this.#wait(call, options, onCancel, "leadership").promise();
-      await this.asLeader(consistent);
+      await this.confirmLeadership(consistent);
     }
-    return this.#toldByLeader(result);
+    return this.#toLeaderResponse(result);
   }
 
-  async #stale<M extends ReadMethodName>(call: RoutedRead<M>): Promise<Read<ValueOf<M>>> {
-    return this.#toldStale(
-      this.#with.blocking.now(call.options.minIndex, call.read) ?? (await this.#wait(call, call.options, call.onCancel, basisOf(call.options)).promise()),
+  async #readStale<M extends ReadMethodName>(call: RoutedRead<M>): Promise<Read<ValueOf<M>>> {
+    return this.#toStaleResponse(
+      this.#deps.blocking.now(call.options.minIndex, call.read) ?? (await this.#wait(call, call.options, call.onCancel, getWaitBasis(call.options)).promise()),
     );
   }
 
-  /** One object for all in a row who are told the same, as those are who waited for one change: what is made of it is made once. */
-  readonly #toldByLeader = <T>(result: Indexed<T>): Read<T> => {
-    const index = shownIndex(result);
-    const last = this.#told;
+  /**
+   * Builds a leader's response. Consecutive identical responses share one object, so that it is
+   * serialized once for all waiters on a change.
+   */
+  readonly #toLeaderResponse = <T>(result: Indexed<T>): Read<T> => {
+    const index = getReportedIndex(result);
+    const last = this.#lastResponse;
     if (last !== undefined && last.value === result.value && last.meta.index === index) return last as Read<T>;
-    const read = { value: result.value, meta: { index, ...ON_LEADER } };
-    this.#told = read;
+    const read = { value: result.value, meta: { index, ...LEADER_CONTACT } };
+    this.#lastResponse = read;
     return read;
   };
 
-  readonly #toldStale = <T>(result: Indexed<T>): Read<T> => {
+  readonly #toStaleResponse = <T>(result: Indexed<T>): Read<T> => {
     const { lastContactMs, knownLeader } = this.contact();
     const shownMs = lastContactMs === Number.MAX_SAFE_INTEGER ? 0 : lastContactMs;
-    return { value: result.value, meta: { index: shownIndex(result), lastContactMs: shownMs, knownLeader } };
+    return { value: result.value, meta: { index: getReportedIndex(result), lastContactMs: shownMs, knownLeader } };
   };
 
-  /** Waits here. When it turns out that this server may not answer any more, the rest of the time is waited in the ordinary way, wherever that leads. */
-  #later<M extends ReadMethodName>(call: RoutedRead<M>, told: (result: Indexed<ValueOf<M>>) => Read<ValueOf<M>>): Later<Read<ValueOf<M>>> {
-    const { clock } = this.#with;
+  /**
+   * Blocks locally. If this server can no longer serve the read, routes it normally with the
+   * remaining wait time.
+   */
+  #waitLocally<M extends ReadMethodName>(call: RoutedRead<M>, toResponse: (result: Indexed<ValueOf<M>>) => Read<ValueOf<M>>): Later<Read<ValueOf<M>>> {
+    const { clock } = this.#deps;
     const stale = call.options.consistency === "stale";
-    const began = clock.now();
+    const startedAt = clock.now();
     const later = new Later<Read<ValueOf<M>>>();
-    const elsewhere = (): void => {
-      this.#route({ ...STABLE_SHAPE, ...call, options: this.#leftOf(call.options, clock.now() - began) }).then(
+    const reroute = (): void => {
+      this.#route({ ...STABLE_SHAPE, ...call, options: this.#withRemainingWait(call.options, clock.now() - startedAt) }).then(
         (read) => later.settle(read),
         (error: unknown) => later.fail(error),
       );
     };
-    this.#wait(call, call.options, call.onCancel, basisOf(call.options)).on(
+    this.#wait(call, call.options, call.onCancel, getWaitBasis(call.options)).on(
       (result) => {
-        if (stale || this.#leads()) later.settle(told(result));
-        else elsewhere();
+        if (stale || this.#holdsLease()) later.settle(toResponse(result));
+        else reroute();
       },
       (error) => {
-        if (error instanceof KvorumError && error.code === "not-leader") elsewhere();
+        if (error instanceof KvorumError && error.code === "not-leader") reroute();
         else later.fail(error);
       },
     );
@@ -218,24 +232,30 @@ export class Reads {
   }
 
   #wait<M extends ReadMethodName>(call: RoutedRead<M>, options: ReadOptions, onCancel: OnCancel, basis: WaitBasis | undefined): Later<Indexed<ValueOf<M>>> {
-    const { blocking } = this.#with;
+    const { blocking } = this.#deps;
     return blocking.wait({ minIndex: options.minIndex, waitMs: blocking.waitMs(options), basis, read: call.read, onCancel });
   }
 }
 
-/** An answer that may be stale, but only so much, comes from a server that hears its leader. */
-function basisOf({ consistency, maxStaleMs }: ReadOptions): WaitBasis | undefined {
+/**
+ * Returns the condition that a wait depends on. A read with bounded staleness requires contact with
+ * the leader.
+ */
+function getWaitBasis({ consistency, maxStaleMs }: ReadOptions): WaitBasis | undefined {
   if (consistency !== "stale") return "leadership";
   return maxStaleMs === undefined ? undefined : "contact";
 }
 
-/** The index that the client is told. */
-function shownIndex({ index, shown }: Indexed<unknown>): number {
+/** Returns the index to report to the client. */
+function getReportedIndex({ index, shown }: Indexed<unknown>): number {
   return shown ?? index;
 }
 
-/** Whoever answers compiles the selection, at the first look, and finds what is wrong with it; a server that passes the read on does not. */
-function selected<T>(read: (watch?: WatchSet) => Indexed<T>, compile: () => ((value: T) => T) | undefined): (watch?: WatchSet) => Indexed<T> {
+/**
+ * Applies a selection to a read. Compiles it lazily, so that only the server that executes the read
+ * validates the filter.
+ */
+function withSelection<T>(read: (watch?: WatchSet) => Indexed<T>, compile: () => ((value: T) => T) | undefined): (watch?: WatchSet) => Indexed<T> {
   let compiled: { readonly select: ((value: T) => T) | undefined } | undefined;
   return (watch) => {
     compiled ??= { select: compile() };

@@ -4,50 +4,50 @@ import { Scope } from "../lib/util/scope.ts";
 import { type Backend, METHODS, type MethodName, type RequestOf, type ResponseOf, type Streams } from "../model/index.ts";
 import { Access } from "./access/access.ts";
 import { NO_ACCESS_CONTROL } from "./access/tokens.ts";
-import { consistencyOf, datacenterOf } from "./asked.ts";
+import { getRequestConsistency, getRequestDatacenter } from "./request-options.ts";
 import { BlockingQueries } from "./blocking.ts";
 import { BootstrapPromises } from "./bootstrap-promises.ts";
-import { Cancel, type OnCancel } from "./cancel.ts";
+import { CallCancellation, type OnCancel } from "./cancel.ts";
 import { onContactLost } from "./contact-lost.ts";
-import { Contacts } from "./contacts.ts";
+import { PeerDialer } from "./peer-dialer.ts";
 import type { ServerContext } from "./context.ts";
-import { noPools } from "./endpoints/pools.ts";
-import { QueryExecutions } from "./endpoints/query-execute.ts";
+import { createNoopPools } from "./endpoints/pools.ts";
+import { PreparedQueryExecutor } from "./endpoints/query-execute.ts";
 import { isRead } from "./endpoints/reads.ts";
-import { Snapshots } from "./endpoints/snapshot.ts";
-import { isLocal, type LeaderEndpoint, type LeaderMethodName, type LeaderParts, LOCAL, type LocalMethodName, ON_LEADER } from "./endpoints/table.ts";
+import { SnapshotEndpoint } from "./endpoints/snapshot.ts";
+import { isLocalMethod, type LeaderEndpoint, type LeaderMethodName, type LeaderDeps, LOCAL_HANDLERS, type LocalMethodName, LEADER_HANDLERS } from "./endpoints/table.ts";
 import { Forwarder } from "./forward.ts";
-import { Founding } from "./founding.ts";
-import { keepJournal, newJournal } from "./journal.ts";
-import { startDuties } from "./leader/start.ts";
+import { ClusterBootstrapper } from "./bootstrapper.ts";
+import { recordJournalEvents, createServerJournal } from "./journal.ts";
+import { startLeaderTasks } from "./leader/start.ts";
 import { Leadership } from "./leadership.ts";
-import { type LocalReads, localReads } from "./local-reads.ts";
+import { type LocalReads, createLocalReads } from "./local-reads.ts";
 import { LockAttempts } from "./lock-attempts.ts";
-import { LockTurns } from "./lock-turns.ts";
+import { LockHandover } from "./lock-handover.ts";
 import { LogVersions } from "./log-versions.ts";
-import { NO_LOGINS } from "./logins-port.ts";
+import { NO_AUTH_METHODS } from "./auth-method-service.ts";
 import { Members } from "./members.ts";
-import { serverMeters } from "./meters.ts";
+import { createServerMetrics } from "./metrics.ts";
 import { normalizeUuids } from "./normalize-uuids.ts";
-import type { DatacentersPort, Member, ServerOptions } from "./ports.ts";
+import type { DatacenterRouter, Member, ServerOptions } from "./interfaces.ts";
 import { RaftMembers } from "./raft-members.ts";
-import { Reads } from "./reads.ts";
+import { ReadRouter } from "./reads.ts";
 
-/** A server: answers every method, by itself or by the leader. */
+/** A server, which handles each RPC method locally or forwards it to the leader. */
 export interface Server extends AsyncDisposable {
-  /** For this process: calls go to whoever can answer them. */
+  /** The backend for in-process callers. Forwards calls as needed. */
   readonly backend: Backend;
-  /** The state of this server, at once and as old as it may be. */
+  /** Synchronous, possibly stale reads of this server's state. */
   readonly local: LocalReads;
-  /** The members as this server sees them. */
+  /** Returns this server's view of the members. */
   members(): readonly Member[];
-  /** Hands the leadership over when this server has it and somebody can take it. */
+  /** Transfers leadership if this server is the leader and there is another voter. */
   handOver(): Promise<void>;
 }
 
-/** Joins raft, state and rpc into a server, and answers other servers' calls on `rpc` from now on. */
+/** Assembles a server from Raft, the state store and RPC, and starts serving requests on `rpc`. */
 export function createServer(options: ServerOptions): Server {
-  const context = contextOf(options);
+  const context = createContext(options);
   const scope = new Scope((name, error) => context.logger.error("Task failed", { task: name, error: String(error) }));
   scope.defer(() => context.leadership[Symbol.dispose]());
   scope.use(context.logVersions);
@@ -74,13 +74,13 @@ export function createServer(options: ServerOptions): Server {
   scope.defer(() => forwarder.close());
   scope.use(
     raft.onLeadership(() => {
-      if (!context.leadership.isLeader) blocking.lost("leadership");
+      if (!context.leadership.isLeader) blocking.failWaiters("leadership");
     }),
   );
-  scope.use(onContactLost(raft, platform.clock, () => blocking.lost("contact")));
-  scope.use(keepJournal(context, options));
-  const parts = startDuties(context, options, scope);
-  const reads = new Reads({
+  scope.use(onContactLost(raft, platform.clock, () => blocking.failWaiters("contact")));
+  scope.use(recordJournalEvents(context, options));
+  const parts = startLeaderTasks(context, options, scope);
+  const reads = new ReadRouter({
     state: context.state,
     raft,
     rpc,
@@ -91,28 +91,28 @@ export function createServer(options: ServerOptions): Server {
     meters: context.meters,
     access: context.access,
   });
-  const executions = new QueryExecutions(context, reads, options.datacenters);
-  const answers = new Answers({
+  const executions = new PreparedQueryExecutor(context, reads, options.datacenters);
+  const dispatcher = new Dispatcher({
     datacenters: options.datacenters,
     parts,
     reads,
     forwarder,
-    snapshots: new Snapshots(parts, reads, options.spoolFolder ?? "/tmp"),
+    snapshots: new SnapshotEndpoint(parts, reads, options.spoolFolder ?? "/tmp"),
     executions,
   });
-  rpc.serve(answers.backend(true), answers.backend(false));
-  scope.use(new Contacts(context, options.joins));
-  scope.use(new Founding(context, options.expect ?? 0));
+  rpc.serve(dispatcher.backend(true), dispatcher.backend(false));
+  scope.use(new PeerDialer(context, options.joins));
+  scope.use(new ClusterBootstrapper(context, options.expect ?? 0));
   return {
-    backend: answers.backend(false),
-    local: localReads(context, () => reads.contact(), executions),
+    backend: dispatcher.backend(false),
+    local: createLocalReads(context, () => reads.contact(), executions),
     members: () => context.members.members(),
     handOver: () => handOver(context),
     [Symbol.asyncDispose]: () => scope[Symbol.asyncDispose](),
   };
 }
 
-function contextOf({ settings, platform, raft, rpc, hub, members, pools, logins }: ServerOptions): ServerContext {
+function createContext({ settings, platform, raft, rpc, hub, members, pools, logins }: ServerOptions): ServerContext {
   const leadership = new Leadership(raft);
   const { clock } = platform;
   const inRaft = new RaftMembers({ raft, state: hub.state, leadership, clock, failedAfterMs: settings.failedAfterMs });
@@ -120,20 +120,20 @@ function contextOf({ settings, platform, raft, rpc, hub, members, pools, logins 
     settings,
     platform,
     logger: platform.log.logger.named("server"),
-    meters: serverMeters(platform.metrics),
+    meters: createServerMetrics(platform.metrics),
     raft,
     rpc,
     state: hub.state,
     leadership,
     lockAttempts: new LockAttempts(),
-    lockTurns: new LockTurns({ clock, deadlines: rpc.deadlines }),
+    lockTurns: new LockHandover({ clock, deadlines: rpc.deadlines }),
     lockDelays: hub.lockDelays,
     members: new Members({ raft, inRaft, pool: members }),
     promises: new BootstrapPromises(raft, clock),
-    pools: pools ?? noPools(settings.datacenter),
+    pools: pools ?? createNoopPools(settings.datacenter),
     access: new Access({ state: hub.state, settings: settings.access ?? NO_ACCESS_CONTROL, wall: () => clock.wall() }),
-    logins: logins ?? NO_LOGINS,
-    journal: newJournal({ settings, platform }),
+    logins: logins ?? NO_AUTH_METHODS,
+    journal: createServerJournal({ settings, platform }),
     logVersions: new LogVersions(raft, hub.state),
   };
 }
@@ -145,39 +145,42 @@ async function handOver(context: ServerContext): Promise<void> {
   await context.raft.transferLeadership();
 }
 
-interface AnswersParts {
-  readonly datacenters: DatacentersPort | undefined;
-  readonly parts: LeaderParts;
-  readonly reads: Reads;
+interface DispatcherDeps {
+  readonly datacenters: DatacenterRouter | undefined;
+  readonly parts: LeaderDeps;
+  readonly reads: ReadRouter;
   readonly forwarder: Forwarder;
-  readonly snapshots: Snapshots;
-  readonly executions: QueryExecutions;
+  readonly snapshots: SnapshotEndpoint;
+  readonly executions: PreparedQueryExecutor;
 }
 
-/** Takes each method to its place. */
-class Answers {
-  readonly #datacenters: DatacentersPort | undefined;
-  readonly #parts: LeaderParts;
-  readonly #reads: Reads;
+/** Routes each call to a local handler, the leader or another datacenter. */
+class Dispatcher {
+  readonly #datacenters: DatacenterRouter | undefined;
+  readonly #leaderDeps: LeaderDeps;
+  readonly #reads: ReadRouter;
   readonly #forwarder: Forwarder;
-  readonly #snapshots: Snapshots;
-  readonly #executions: QueryExecutions;
+  readonly #snapshots: SnapshotEndpoint;
+  readonly #executions: PreparedQueryExecutor;
 
-  constructor(options: AnswersParts) {
+  constructor(options: DispatcherDeps) {
     this.#datacenters = options.datacenters;
-    this.#parts = options.parts;
+    this.#leaderDeps = options.parts;
     this.#reads = options.reads;
     this.#forwarder = options.forwarder;
     this.#snapshots = options.snapshots;
     this.#executions = options.executions;
   }
 
-  /** `forwarded`: for other servers of the cluster, whose calls are not sent on once more; clients' and other datacenters' are. */
+  /**
+   * Returns a backend. Set `forwarded` for calls from other servers of this cluster, which must not
+   * be forwarded again.
+   */
   backend(forwarded: boolean): Backend {
     return {
       call: (method, raw, onCancel) => {
         const request = normalizeUuids(method, raw);
-        return (forwarded ? undefined : this.#look(method, request, onCancel)) ?? this.#call(method, request, onCancel, forwarded);
+        return (forwarded ? undefined : this.#tryFastRead(method, request, onCancel)) ?? this.#call(method, request, onCancel, forwarded);
       },
       saveSnapshot: (request) => this.#saveSnapshot(request, forwarded),
       restoreSnapshot: (request) => this.#restoreSnapshot(request, forwarded),
@@ -185,90 +188,95 @@ class Answers {
   }
 
   async #call<M extends MethodName>(method: M, request: RequestOf<M>, onCancel: OnCancel, forwarded: boolean): Promise<ResponseOf<M>> {
-    const elsewhere = this.#elsewhere(datacenterOf(request));
-    if (elsewhere !== undefined) return elsewhere.call(method, request, onCancel);
-    // The tables give each method's own answer; TypeScript loses the thread where the method is narrowed.
-    if (isRead(method)) return this.#reads.answer(method, request as RequestOf<typeof method>, onCancel, forwarded) as Promise<ResponseOf<M>>;
+    const remote = this.#getRemoteBackend(getRequestDatacenter(request));
+    if (remote !== undefined) return remote.call(method, request, onCancel);
+    // The casts are safe because each handler returns its method's response type. TypeScript cannot
+    // narrow the generic method.
+    if (isRead(method)) return this.#reads.handleRead(method, request as RequestOf<typeof method>, onCancel, forwarded) as Promise<ResponseOf<M>>;
     if (method === "Query.Execute") return this.#executions.execute(request as RequestOf<"Query.Execute">, onCancel) as Promise<ResponseOf<M>>;
-    if (isLocal(method)) return (await this.#local(method, request as RequestOf<typeof method>)) as ResponseOf<M>;
-    return this.#onLeader(method as LeaderMethodName, request as RequestOf<LeaderMethodName>, onCancel, forwarded) as Promise<ResponseOf<M>>;
+    if (isLocalMethod(method)) return (await this.#callLocal(method, request as RequestOf<typeof method>)) as ResponseOf<M>;
+    return this.#callLeader(method as LeaderMethodName, request as RequestOf<LeaderMethodName>, onCancel, forwarded) as Promise<ResponseOf<M>>;
   }
 
-  /** What this server can answer by itself, without a promise; `undefined`: it is for `#call`. */
-  #look<M extends MethodName>(method: M, request: RequestOf<M>, onCancel: OnCancel): ResponseOf<M> | Later<ResponseOf<M>> | undefined {
-    if (!isRead(method) || this.#elsewhere(datacenterOf(request)) !== undefined) return undefined;
-    // As in `#call`.
-    return this.#reads.look(method, request as RequestOf<typeof method>, onCancel) as ResponseOf<M> | Later<ResponseOf<M>> | undefined;
+  /** Tries to serve a read without a promise. Returns `undefined` if it must go through `#call`. */
+  #tryFastRead<M extends MethodName>(method: M, request: RequestOf<M>, onCancel: OnCancel): ResponseOf<M> | Later<ResponseOf<M>> | undefined {
+    if (!isRead(method) || this.#getRemoteBackend(getRequestDatacenter(request)) !== undefined) return undefined;
+    // The cast is safe for the same reason as in `#call`.
+    return this.#reads.tryFastRead(method, request as RequestOf<typeof method>, onCancel) as ResponseOf<M> | Later<ResponseOf<M>> | undefined;
   }
 
-  /** Whoever answers for another datacenter; `undefined` for this one. Throws `unknown-datacenter`. */
-  #elsewhere(datacenter: string): Backend | undefined {
-    if (datacenter === "" || datacenter === this.#parts.context.settings.datacenter) return undefined;
+  /**
+   * Returns the backend of a remote datacenter, or `undefined` for the local one. Throws
+   * `unknown-datacenter`.
+   */
+  #getRemoteBackend(datacenter: string): Backend | undefined {
+    if (datacenter === "" || datacenter === this.#leaderDeps.context.settings.datacenter) return undefined;
     if (this.#datacenters === undefined) throw new KvorumError("unknown-datacenter", "No path to datacenter");
     return this.#datacenters.of(datacenter);
   }
 
-  async #local<M extends LocalMethodName>(method: M, request: RequestOf<M>): Promise<ResponseOf<M>> {
-    const { context } = this.#parts;
-    return context.access.call(method, request, () => LOCAL[method](context, request));
+  async #callLocal<M extends LocalMethodName>(method: M, request: RequestOf<M>): Promise<ResponseOf<M>> {
+    const { context } = this.#leaderDeps;
+    return context.access.call(method, request, () => LOCAL_HANDLERS[method](context, request));
   }
 
-  async #onLeader<M extends LeaderMethodName>(method: M, request: RequestOf<M>, onCancel: OnCancel, forwarded: boolean): Promise<ResponseOf<M>> {
-    const { context } = this.#parts;
+  async #callLeader<M extends LeaderMethodName>(method: M, request: RequestOf<M>, onCancel: OnCancel, forwarded: boolean): Promise<ResponseOf<M>> {
+    const { context } = this.#leaderDeps;
     const { looks } = METHODS[method];
-    if (forwarded) return this.#lead(method, request);
-    if (looks && method !== "Operator.AutopilotHealth" && consistencyOf(request) === "stale")
-      return context.access.call(method, request, () => ON_LEADER[method](this.#parts, request));
+    if (forwarded) return this.#runAsLeader(method, request);
+    if (looks && method !== "Operator.AutopilotHealth" && getRequestConsistency(request) === "stale")
+      return context.access.call(method, request, () => LEADER_HANDLERS[method](this.#leaderDeps, request));
     if (context.leadership.isLeader && onCancel === undefined) {
       try {
-        return await this.#lead(method, request);
+        return await this.#runAsLeader(method, request);
       } catch (error) {
-        // Nothing was done: the forwarder finds the new leader.
+        // After `not-leader` the call had no effect, so the forwarder can retry it on the new
+        // leader.
         if (!(error instanceof KvorumError) || error.code !== "not-leader") throw error;
       }
     }
-    const cancel = new Cancel();
+    const cancel = new CallCancellation();
     onCancel?.(cancel.fire);
     return this.#forwarder.run({
-      here: () => this.#lead(method, request),
-      there: (leader, onCancelThere) => context.rpc.call(leader, method, request, { onCancel: onCancelThere }),
+      here: () => this.#runAsLeader(method, request),
+      there: (leader, onCancelRemote) => context.rpc.call(leader, method, request, { onCancel: onCancelRemote }),
       reads: looks,
       cancel,
     });
   }
 
-  async #lead<M extends LeaderMethodName>(method: M, request: RequestOf<M>): Promise<ResponseOf<M>> {
-    if (!this.#parts.context.leadership.isLeader) throw new KvorumError("not-leader", "Not the leader");
-    const endpoint: LeaderEndpoint<M> = ON_LEADER[method];
-    return this.#parts.context.access.call(method, request, () => endpoint(this.#parts, request));
+  async #runAsLeader<M extends LeaderMethodName>(method: M, request: RequestOf<M>): Promise<ResponseOf<M>> {
+    if (!this.#leaderDeps.context.leadership.isLeader) throw new KvorumError("not-leader", "Not the leader");
+    const endpoint: LeaderEndpoint<M> = LEADER_HANDLERS[method];
+    return this.#leaderDeps.context.access.call(method, request, () => endpoint(this.#leaderDeps, request));
   }
 
   async #saveSnapshot(request: Streams["Snapshot.Save"]["request"], forwarded: boolean): Promise<Streams["Snapshot.Save"]["response"]> {
-    const { context } = this.#parts;
-    const elsewhere = this.#elsewhere(request.options.datacenter);
-    if (elsewhere !== undefined) return elsewhere.saveSnapshot(request);
+    const { context } = this.#leaderDeps;
+    const remote = this.#getRemoteBackend(request.options.datacenter);
+    if (remote !== undefined) return remote.saveSnapshot(request);
     if (forwarded || request.options.consistency === "stale") return this.#snapshots.save(request);
     return this.#forwarder.run({
       here: () => this.#snapshots.save(request),
       there: (leader) => context.rpc.saveSnapshot(leader, request),
       reads: true,
       plain: true,
-      cancel: new Cancel(),
+      cancel: new CallCancellation(),
     });
   }
 
   async #restoreSnapshot(request: Streams["Snapshot.Restore"]["request"], forwarded: boolean): Promise<void> {
-    const { context } = this.#parts;
-    const elsewhere = this.#elsewhere(request.options.datacenter);
-    if (elsewhere !== undefined) return elsewhere.restoreSnapshot(request);
+    const { context } = this.#leaderDeps;
+    const remote = this.#getRemoteBackend(request.options.datacenter);
+    if (remote !== undefined) return remote.restoreSnapshot(request);
     if (forwarded) return this.#snapshots.restore(request);
-    // A body can be read once only: the leader is awaited first, and nothing is tried again.
-    const place = await this.#forwarder.run<"here" | Parameters<typeof context.rpc.restoreSnapshot>[0]>({
+    // The body can be read only once, so resolve the leader first and do not retry.
+    const target = await this.#forwarder.run<"here" | Parameters<typeof context.rpc.restoreSnapshot>[0]>({
       here: async () => "here",
       there: async (leader) => leader,
       reads: true,
-      cancel: new Cancel(),
+      cancel: new CallCancellation(),
     });
-    return place === "here" ? this.#snapshots.restore(request) : context.rpc.restoreSnapshot(place, request);
+    return target === "here" ? this.#snapshots.restore(request) : context.rpc.restoreSnapshot(target, request);
   }
 }

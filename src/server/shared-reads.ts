@@ -1,10 +1,13 @@
 import { STABLE_SHAPE } from "../lib/util/stable-shape.ts";
 import type { MethodName, ReadOptions } from "../model/index.ts";
-import { maxSharedReads, maxSharedRows } from "./limits.ts";
+import { MAX_SHARED_READS, MAX_SHARED_ROWS } from "./limits.ts";
 import { type Indexed, type StateStore, WatchSet } from "./state/index.ts";
 
-/** Reads of the catalog: many ask the same again and again, or wait for it at a time, and it changes far less often than keys do. */
-const SHARED: ReadonlySet<MethodName> = new Set<MethodName>([
+/**
+ * The cacheable catalog reads. Many clients repeat or block on the same ones, and the catalog
+ * changes far less often than keys do.
+ */
+const CACHEABLE_METHODS: ReadonlySet<MethodName> = new Set<MethodName>([
   "Catalog.Nodes",
   "Catalog.Services",
   "Catalog.ServiceNodes",
@@ -19,26 +22,26 @@ const SHARED: ReadonlySet<MethodName> = new Set<MethodName>([
 /** Approximate memory of one cached row with its JSON text. */
 const ROW_BYTES = 1024;
 
-interface Asked {
+interface ReadCall {
   readonly method: MethodName;
   readonly request: object;
   readonly options: ReadOptions;
 }
 
-interface Reading {
+interface CacheEntry {
   readonly found: Indexed<unknown>;
   readonly watch: WatchSet;
-  /** How many rows it has, so that those held together stay within a bound. */
+  /** The row count, which is charged against the cache's size limit. */
   readonly rows: number;
 }
 
 /**
- * One reading for all that ask the same: it is looked up once, and its answer is one value, of which the listeners need to make only one text. What was read
- * holds until the state has taken in another command that may change more than keys.
+ * Caches read results so that identical requests share one lookup and one serialized response. The
+ * cache is cleared by any command that may change more than KV data.
  */
 export class SharedReads {
   readonly #state: StateStore;
-  readonly #readings = new Map<string, Reading>();
+  readonly #entries = new Map<string, CacheEntry>();
   #rows = 0;
   #asOf = "";
 
@@ -46,48 +49,54 @@ export class SharedReads {
     this.#state = state;
   }
 
-  /** The same read, shared with whoever asks for it in the same words; as it is when it is none that is worth it. */
-  share<T>({ method, request, options }: Asked, read: (watch?: WatchSet) => Indexed<T>): (watch?: WatchSet) => Indexed<T> {
-    if (!SHARED.has(method)) return read;
+  /**
+   * Wraps a read so that identical requests share its result. Returns `read` unchanged if the
+   * method is not cacheable.
+   */
+  share<T>({ method, request, options }: ReadCall, read: (watch?: WatchSet) => Indexed<T>): (watch?: WatchSet) => Indexed<T> {
+    if (!CACHEABLE_METHODS.has(method)) return read;
     const key = `${method} ${JSON.stringify({ ...STABLE_SHAPE, ...request, options: { filter: options.filter } })}`;
     return (watch) => {
-      const reading = this.#reading(key, read);
-      watch?.join(reading.watch);
-      // What is kept under a key was read by that method.
-      return reading.found as Indexed<T>;
+      const entry = this.#getOrLoad(key, read);
+      watch?.join(entry.watch);
+      // The cast is safe because the cache key includes the method.
+      return entry.found as Indexed<T>;
     };
   }
 
-  #reading(key: string, read: (watch: WatchSet) => Indexed<unknown>): Reading {
+  #getOrLoad(key: string, read: (watch: WatchSet) => Indexed<unknown>): CacheEntry {
     const asOf = `${this.#state.generation}.${this.#state.catalogIndex}`;
     if (asOf !== this.#asOf) {
-      this.#readings.clear();
+      this.#entries.clear();
       this.#rows = 0;
       this.#asOf = asOf;
     }
-    const known = this.#readings.get(key);
-    if (known !== undefined) return known;
+    const cached = this.#entries.get(key);
+    if (cached !== undefined) return cached;
     const watch = new WatchSet();
     const found = read(watch);
     // The key contains the filter, which can be as large as many rows.
-    const reading = { found, watch, rows: rowsOf(found.value) + Math.floor(key.length / ROW_BYTES) };
-    this.#makeRoom(reading.rows);
-    this.#readings.set(key, reading);
-    this.#rows += reading.rows;
-    return reading;
+    const entry = { found, watch, rows: countRows(found.value) + Math.floor(key.length / ROW_BYTES) };
+    this.#evict(entry.rows);
+    this.#entries.set(key, entry);
+    this.#rows += entry.rows;
+    return entry;
   }
 
-  /** The oldest go first. One that is longer than all may be together is held alone: a thousand may wait for just that. */
-  #makeRoom(rows: number): void {
-    for (const [key, oldest] of this.#readings) {
-      if (this.#readings.size < maxSharedReads && this.#rows + rows <= maxSharedRows) return;
-      this.#readings.delete(key);
+  /**
+   * Evicts the oldest entries to fit `rows` more. An oversized result is still cached on its own,
+   * because many clients may be waiting for it.
+   */
+  #evict(rows: number): void {
+    for (const [key, oldest] of this.#entries) {
+      if (this.#entries.size < MAX_SHARED_READS && this.#rows + rows <= MAX_SHARED_ROWS) return;
+      this.#entries.delete(key);
       this.#rows -= oldest.rows;
     }
   }
 }
 
-function rowsOf(value: unknown): number {
+function countRows(value: unknown): number {
   if (Array.isArray(value)) return value.length;
   return typeof value === "object" && value !== null ? Object.keys(value).length : 1;
 }

@@ -2,7 +2,10 @@ import type { Platform } from "../lib/platform/index.ts";
 import { LockDelays } from "./lock-delays.ts";
 import { type StateEvent, StateStore } from "./state/index.ts";
 
-/** The state of this server and who hears of its commits. Made before raft, since raft replays its log into it at the start. */
+/**
+ * Owns the state store and publishes its events. Must be created before Raft, which replays its log
+ * into the store at startup.
+ */
 export class StateHub {
   readonly state: StateStore;
   readonly lockDelays: LockDelays;
@@ -11,13 +14,13 @@ export class StateHub {
   constructor(platform: Pick<Platform, "clock">) {
     this.lockDelays = new LockDelays(platform.clock);
     this.state = new StateStore({
-      onEvents: (events) => this.#tell(events),
+      onEvents: (events) => this.#emit(events),
       pause: () => new Promise((resolve) => platform.clock.soon(resolve)),
     });
     this.onReplaced(() => this.lockDelays.clear());
   }
 
-  /** Called in the turn of the commit. */
+  /** Registers a listener that is called synchronously on commit. */
   onEvents(listener: (events: readonly StateEvent[]) => void): Disposable {
     this.#listeners.add(listener);
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
@@ -33,7 +36,7 @@ export class StateHub {
     });
   }
 
-  #tell(events: readonly StateEvent[]): void {
+  #emit(events: readonly StateEvent[]): void {
     for (const event of events) if (event.kind === "lock-freed") this.lockDelays.hold(event.key, event.delayNs);
     for (const listener of this.#listeners) listener(events);
   }

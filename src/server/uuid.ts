@@ -1,6 +1,6 @@
 import type { Random } from "../lib/platform/index.ts";
 
-/** 16 random bytes as UUID text of version 4. */
+/** Generates a random version 4 UUID. */
 export function newUuid(random: Random): string {
   const bytes = Buffer.from(random.bytes(16));
   bytes[6] = ((bytes[6] ?? 0) & 0x0f) | 0x40;

@@ -1,4 +1,4 @@
-import type { Bodies } from "../../src/server/state/commands.ts";
+import type { CommandBodies } from "../../src/server/state/commands.ts";
 import type { ObjectRows } from "../../src/server/state/objects/table.ts";
 import type { Table } from "../../src/server/state/tables/table.ts";
 import type { Tables } from "../../src/server/state/tables/tables.ts";
@@ -14,12 +14,12 @@ type CatalogRows = {
  * Everything that the log and snapshots store, by the root of its field paths. Rows in batch
  * commands are listed once, under their table.
  */
-export type StoredTypes = Omit<Bodies, BatchCommand> &
+export type StoredTypes = Omit<CommandBodies, BatchCommand> &
   ObjectRows &
   CatalogRows & {
-    "swarm.write": WithoutRows<Bodies["swarm.write"], "changes", "put">;
-    "acl.write": WithoutRows<Bodies["acl.write"], "changes", "put">;
-    "swarm.report": WithoutRows<Bodies["swarm.report"], "reports", "status">;
+    "swarm.write": WithoutRows<CommandBodies["swarm.write"], "changes", "put">;
+    "acl.write": WithoutRows<CommandBodies["acl.write"], "changes", "put">;
+    "swarm.report": WithoutRows<CommandBodies["swarm.report"], "reports", "status">;
   };
 
 type OmitEach<T, Key extends string> = T extends unknown ? Omit<T, Key> : never;

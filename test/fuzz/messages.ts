@@ -13,7 +13,7 @@ import { inspectArchive, writeArchive } from "../../src/server/snapshot-archive/
 import { inspectSnapshot } from "../../src/server/state/index.ts";
 import datagrams from "../unit/cluster/gossip/vectors/datagrams.json" with { type: "json" };
 import exchanges from "../unit/cluster/gossip/vectors/streams.json" with { type: "json" };
-import { Bench } from "../unit/server/state/harness.ts";
+import { StoreHarness } from "../unit/server/state/harness.ts";
 import type { FuzzTarget } from "./fuzz.ts";
 import { same, unlessRefused } from "./refusals.ts";
 
@@ -109,7 +109,7 @@ async function orRefused<T>(reading: Promise<T>): Promise<T | undefined> {
 }
 
 function stateOf(): Buffer {
-  const bench = new Bench();
+  const bench = new StoreHarness();
   bench.node();
   bench.service("web");
   bench.session();

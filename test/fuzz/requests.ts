@@ -7,11 +7,11 @@ import { ROUTES } from "../../src/api/consul/routes/index.ts";
 import { RouteTable } from "../../src/api/consul/table.ts";
 import { jsonIn } from "../../src/api/docker/body.ts";
 import { targetOf } from "../../src/api/docker/target.ts";
-import { FrameReader, framed, unframed } from "../../src/lib/docker-client/index.ts";
+import { FrameReader, encodeDockerFrame, stripFrameHeaders } from "../../src/lib/docker-client/index.ts";
 import { KvorumError } from "../../src/lib/util/errors.ts";
 import { decodeCheckDefinition, decodeServiceDefinition, encodeCheckDefinition, encodeServiceDefinition } from "../../src/model/index.ts";
 import { serviceSpec } from "../../src/orchestrator/control/shapes/service.ts";
-import { readBody } from "../../src/orchestrator/control/shapes/shape.ts";
+import { readBody } from "../../src/orchestrator/control/shapes/go-schema.ts";
 import type { FuzzTarget } from "./fuzz.ts";
 import { same, unlessRefused } from "./refusals.ts";
 
@@ -87,9 +87,9 @@ const engine: FuzzTarget = {
 /** Output of containers, as the engine sends it. */
 const frames: FuzzTarget = {
   name: "engine-output",
-  samples: [Buffer.concat([framed(1, Buffer.from("out\n")), framed(2, Buffer.from("err"))]), framed(1, Buffer.alloc(0))],
+  samples: [Buffer.concat([encodeDockerFrame(1, Buffer.from("out\n")), encodeDockerFrame(2, Buffer.from("err"))]), encodeDockerFrame(1, Buffer.alloc(0))],
   check(input) {
-    unframed(input);
+    stripFrameHeaders(input);
     const read = (...pieces: readonly Buffer[]): unknown => {
       const reader = new FrameReader();
       return unlessRefused(() => pieces.flatMap((piece) => reader.take(piece)), KvorumError);

@@ -7,7 +7,7 @@ import { BadRequestError, KvorumError } from "../../src/lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../src/lib/util/json.ts";
 import { JsonSyntaxError, parseWholeJson } from "../../src/lib/util/json-parse.ts";
 import { parseRules } from "../../src/model/acl/index.ts";
-import { checkedInstanceRow, compileFilter, FilterFault, nodeRow } from "../../src/model/filter/index.ts";
+import { checkedInstanceRow, compileFilter, FilterError, nodeRow } from "../../src/model/filter/index.ts";
 import { CHECKED, NODES } from "../unit/model/filter/rows.ts";
 import type { FuzzTarget } from "./fuzz.ts";
 import { same, unlessRefused } from "./refusals.ts";
@@ -94,8 +94,8 @@ const filters: FuzzTarget = {
   ],
   check(input) {
     const text = input.toString("utf8");
-    const node = unlessRefused(() => compileFilter(text, nodeRow), FilterFault);
-    const instance = unlessRefused(() => compileFilter(text, checkedInstanceRow), FilterFault);
+    const node = unlessRefused(() => compileFilter(text, nodeRow), FilterError);
+    const instance = unlessRefused(() => compileFilter(text, checkedInstanceRow), FilterError);
     for (const row of NODES) assert.equal(typeof (node?.(row) ?? true), "boolean");
     for (const row of CHECKED) assert.equal(typeof (instance?.(row) ?? true), "boolean");
   },

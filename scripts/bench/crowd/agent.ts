@@ -1,6 +1,6 @@
-import type { Driver, Facts, Registrations } from "../../../src/agent/tasks/ports.ts";
+import type { Driver, TaskRuntimeInfo, Registrations } from "../../../src/agent/tasks/interfaces.ts";
 import { Reporter } from "../../../src/agent/tasks/reporter.ts";
-import { Tasks } from "../../../src/agent/tasks/tasks.ts";
+import { TaskManager } from "../../../src/agent/tasks/tasks.ts";
 import { Rpc } from "../../../src/cluster/rpc/index.ts";
 import { AssignedWork } from "../../../src/daemon/lifecycle/assigned-work.ts";
 import { report } from "../../../src/daemon/lifecycle/node-calls.ts";
@@ -26,7 +26,7 @@ export interface AgentOptions {
 }
 
 const WRITE = { datacenter: "", token: "" } as const;
-const FACTS: Facts = { containerId: "", pid: 0, exitCode: undefined, ports: [], address: "", hasHealthCheck: false };
+const FACTS: TaskRuntimeInfo = { containerId: "", pid: 0, exitCode: undefined, ports: [], address: "", hasHealthCheck: false };
 /** One task in so many takes a second longer to start. */
 const LAGGARDS = 100;
 const LAG_MS = 1_000;
@@ -61,7 +61,7 @@ export class CrowdAgent {
     const reporter = new Reporter({ ...common, nodeId, signal: this.#scope.signal });
     reporter.description(describe(name, zone));
     const driver = this.#driver();
-    new Tasks(this.#scope, { ...common, registrations: SILENT, reporter, drivers: [driver], driverOf: () => driver });
+    new TaskManager(this.#scope, { ...common, registrations: SILENT, reporter, drivers: [driver], getDriver: () => driver });
   }
 
   /** It is gone without a word. */
@@ -85,7 +85,7 @@ export class CrowdAgent {
       },
       logs: async function* () {},
       remove: async (taskId) => void this.#running.delete(taskId),
-      existing: async () => [],
+      listTaskIds: async () => [],
       keepNetworks: async () => undefined,
     };
   }

@@ -3,9 +3,9 @@
 import { clientTags } from "../../../src/cluster/gossip/consul/tags.ts";
 import { LAN } from "../../../src/cluster/gossip/core/timing.ts";
 import { Keyring } from "../../../src/cluster/gossip/keyring.ts";
-import { packedTags } from "../../../src/cluster/gossip/meta.ts";
+import { encodeNodeMeta } from "../../../src/cluster/gossip/meta.ts";
 import { GossipMetrics } from "../../../src/cluster/gossip/metrics.ts";
-import { RateLog } from "../../../src/cluster/gossip/rate-log.ts";
+import { GossipRateLimitedLog } from "../../../src/cluster/gossip/rate-log.ts";
 import { realPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { CrowdAgent } from "./agent.ts";
@@ -46,7 +46,7 @@ async function join({ agents: count, servers, network, secret }: CrowdCommand & 
   const log = platform.log.logger;
   const keyring = new Keyring(undefined, { files: platform.files, nonce: () => platform.random.bytes(12) });
   const metrics = new GossipMetrics(platform.metrics);
-  const parts = { platform, keyring, metrics, log: new RateLog(log, platform.clock), compress: true, streamTimeoutMs: LAN.streamTimeoutMs };
+  const parts = { platform, keyring, metrics, log: new GossipRateLimitedLog(log, platform.clock), compress: true, streamTimeoutMs: LAN.streamTimeoutMs };
   const crowd = new CrowdPool(parts, servers);
   pool = crowd;
   let next = 0;
@@ -55,7 +55,7 @@ async function join({ agents: count, servers, network, secret }: CrowdCommand & 
       const at = next++;
       const [name, id] = [`n${at}`, `10000000-0000-4000-8000-${`${at}`.padStart(12, "0")}`];
       const [host, port] = [`${network}.${FIRST_HOST + (at % HOSTS)}`, FIRST_PORT + Math.floor(at / HOSTS)];
-      await crowd.join({ name, host, port, meta: packedTags(clientTags({ datacenter: "dc1", id })) });
+      await crowd.join({ name, host, port, meta: encodeNodeMeta(clientTags({ datacenter: "dc1", id })) });
       const agent = new CrowdAgent();
       const known = servers.map((server) => ({ name: server.name, address: `${server.host}:8300` }));
       await agent.start({ name, id, host, zone: ZONES[at % ZONES.length] ?? "a", servers: known, secret, platform });

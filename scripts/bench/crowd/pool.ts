@@ -3,8 +3,8 @@ import { connect } from "node:net";
 import { BroadcastQueue } from "../../../src/cluster/gossip/core/broadcasts.ts";
 import type { Address, DatagramMessage, IndirectPing, Ping, PushPull, PushPullNode, StreamMessage } from "../../../src/cluster/gossip/core/index.ts";
 import { expectedConfirmations, LAN } from "../../../src/cluster/gossip/core/timing.ts";
-import { addressOf, addressText } from "../../../src/cluster/gossip/ip.ts";
-import type { TransportParts } from "../../../src/cluster/gossip/streams.ts";
+import { toGossipAddress, addressText } from "../../../src/cluster/gossip/ip.ts";
+import type { GossipTransportDeps } from "../../../src/cluster/gossip/streams.ts";
 import { Transport } from "../../../src/cluster/gossip/transport.ts";
 import { encodeStream } from "../../../src/cluster/gossip/wire/envelope.ts";
 import { encodeMessage } from "../../../src/cluster/gossip/wire/memberlist.ts";
@@ -44,7 +44,7 @@ interface PoolServer {
  * accuses, refutes, gossips as many datagrams as a real one. Among themselves they share what they know instead of sending it.
  */
 export class CrowdPool {
-  readonly #parts: TransportParts;
+  readonly #parts: GossipTransportDeps;
   readonly #servers: readonly PoolServer[];
   readonly #members: CrowdMember[] = [];
   readonly #byAddress = new Map<string, CrowdMember>();
@@ -58,11 +58,11 @@ export class CrowdPool {
   #seqNo = 0;
   #turn = 0;
 
-  constructor(parts: TransportParts, servers: readonly { readonly name: string; readonly host: string }[]) {
+  constructor(parts: GossipTransportDeps, servers: readonly { readonly name: string; readonly host: string }[]) {
     this.#parts = parts;
     this.#servers = servers.map(({ name, host }) => ({
       name,
-      address: addressOf(host, SERVER_PORT),
+      address: toGossipAddress(host, SERVER_PORT),
       news: new BroadcastQueue(TELLINGS, () => 1),
       incarnation: 1,
     }));
@@ -80,7 +80,7 @@ export class CrowdPool {
       onSendFailed: () => undefined,
       onStream: (message) => ({ answer: this.#answer(message) }),
     });
-    member = { name, address: addressOf(host, port), meta, transport, incarnation: 1, alive: true };
+    member = { name, address: toGossipAddress(host, port), meta, transport, incarnation: 1, alive: true };
     this.#members.push(member);
     this.#byName.set(name, member);
     this.#byAddress.set(addressText(member.address), member);
@@ -92,7 +92,7 @@ export class CrowdPool {
   async #introduce(server: Address, state: PushPull): Promise<void> {
     const { compress, keyring } = this.#parts;
     const socket = connect({ ...parseAddress(addressText(server)), signal: AbortSignal.timeout(JOIN_TIMEOUT_MS) });
-    socket.write(encodeStream(state, { compress, sealing: keyring.sealing }));
+    socket.write(encodeStream(state, { compress, sealing: keyring.encryption }));
     await once(socket.resume(), "close");
     if (socket.bytesRead === 0) throw new Error("The server closed the stream without an answer");
   }

@@ -3,7 +3,7 @@ import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { Slots } from "../../lib/util/slots.ts";
-import { checkRow, FilterCache, FilterFault, FilterSyntaxFault, type Kind, serviceRow, type Test } from "../../model/filter/index.ts";
+import { checkRow, FilterCache, FilterError, FilterSyntaxError, type FilterType, serviceRow, type FilterPredicate } from "../../model/filter/index.ts";
 import {
   type Check,
   type CheckDefinition,
@@ -224,22 +224,22 @@ export class LocalAgent implements AsyncDisposable {
     await gone;
   }
 
-  #filter<T>(expression: string, kind: Kind<T>): Test<T> | undefined {
+  #filter<T>(expression: string, kind: FilterType<T>): FilterPredicate<T> | undefined {
     try {
       return this.#filters.get(expression, kind);
     } catch (error) {
-      if (error instanceof FilterFault) throw new KvorumError("internal", error.message, { cause: error });
+      if (error instanceof FilterError) throw new KvorumError("internal", error.message, { cause: error });
       throw error;
     }
   }
 
   /** Consul 1.8.7 finds only here what does not fit while it looks at the checks: where there are none nothing is wrong, and its message is shorter. */
-  #filterOfChecks(expression: string, any: boolean): Test<Check> | undefined {
+  #filterOfChecks(expression: string, any: boolean): FilterPredicate<Check> | undefined {
     try {
       return this.#filters.get(expression, checkRow);
     } catch (error) {
-      if (!(error instanceof FilterFault)) throw error;
-      if (error instanceof FilterSyntaxFault) throw new KvorumError("internal", error.message, { cause: error });
+      if (!(error instanceof FilterError)) throw error;
+      if (error instanceof FilterSyntaxError) throw new KvorumError("internal", error.message, { cause: error });
       if (any) throw new KvorumError("internal", error.message.replace(FILTER_FAULT, ""), { cause: error });
       return undefined;
     }

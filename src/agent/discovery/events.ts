@@ -1,4 +1,4 @@
-import { decodeUserEvent, encodeUserEvent, type PoolEvent, type UserEventBody, userEventMeans } from "../../cluster/gossip/index.ts";
+import { decodeUserEvent, encodeUserEvent, type PoolEvent, type UserEventBody, userEventMatches } from "../../cluster/gossip/index.ts";
 import type { Logger, Random } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { LinearPattern } from "../../lib/util/linear-pattern.ts";
@@ -60,7 +60,7 @@ export class UserEvents {
     const body = decodeUserEvent(event);
     if (body === undefined) return;
     const { nodeName, services, logger, remoteExec } = this.#with;
-    if (!userEventMeans(body, { node: nodeName, services: body.serviceFilter === "" ? [] : services() })) return;
+    if (!userEventMatches(body, { node: nodeName, services: body.serviceFilter === "" ? [] : services() })) return;
     if (body.name === REMOTE_EXEC_EVENT) {
       if (remoteExec === undefined) logger.info("Ignoring remote exec event, disabled", { id: body.id });
       else remoteExec(body);

@@ -2,10 +2,10 @@ import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
 import { passBugs, unreachable } from "../../lib/util/assert.ts";
 import { messageOf } from "../../lib/util/errors.ts";
 import type { TaskState, TaskStatus } from "../../model/index.ts";
-import { exitText, isPassing } from "./fault.ts";
-import { instanceOf } from "./instance.ts";
-import { DEREGISTER_PATIENCE_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
-import type { Driver, Ending, Facts, Registrations, Work } from "./ports.ts";
+import { formatExitError, isTransient } from "./errors.ts";
+import { toTaskInstance } from "./instance.ts";
+import { DEREGISTER_TIMEOUT_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
+import type { Driver, TaskExit, TaskRuntimeInfo, Registrations, TaskAssignment } from "./interfaces.ts";
 import { type DriverStep, isFinal, isUnwanted, nextStep } from "./steps.ts";
 
 export interface ControllerOptions {
@@ -13,24 +13,24 @@ export interface ControllerOptions {
   readonly logger: Logger;
   readonly driver: Driver;
   readonly registrations: Registrations;
-  /** Whether an earlier run of the agent may have got further than the task's status shows. */
+  /** Whether a previous run of the agent may have advanced the task beyond its recorded status. */
   readonly isInherited: boolean;
   /** Resolves when no task that the servers have dropped occupies this task's slot any more. */
   waitForSlot?(signal: AbortSignal): Promise<void>;
-  /** Gets every new status. */
+  /** Called on every status change. */
   onStatus(status: TaskStatus): void;
 }
 
 const INTERRUPTED = new DOMException("The step is no longer wanted", "AbortError");
 
-/** Takes one task through its states, one step at a time. Nothing that happens to it holds up another one. */
+/** Drives one task through its lifecycle, one step at a time and independently of other tasks. */
 export class TaskController {
-  readonly #with: ControllerOptions;
-  #work: Work;
+  readonly #options: ControllerOptions;
+  #work: TaskAssignment;
   #status: TaskStatus;
-  /** Ends the step that is under way. Steps share one until it is used. */
+  /** Aborts the current step. Reused across steps until it is aborted. */
   #step: AbortController | undefined;
-  #isLetGo = false;
+  #isDetached = false;
   #isStopped = false;
   #changed: () => void = () => undefined;
   #registered = false;
@@ -40,15 +40,15 @@ export class TaskController {
   #lostReason: string | undefined;
   #retryMs = RETRY_MIN_MS;
 
-  constructor(work: Work, options: ControllerOptions) {
-    this.#with = options;
+  constructor(work: TaskAssignment, options: ControllerOptions) {
+    this.#options = options;
     this.#work = work;
     this.#status = work.task.status;
     this.#mayBeInCatalog = this.#status.state === "running";
     this.#mayHaveStarted = options.isInherited;
   }
 
-  get work(): Work {
+  get work(): TaskAssignment {
     return this.#work;
   }
 
@@ -61,8 +61,8 @@ export class TaskController {
     return this.#mayHaveStarted && !this.#isStopped && !isFinal(this.#status.state);
   }
 
-  /** Takes what the servers say of the task now. */
-  update(work: Work): void {
+  /** Applies the latest assignment from the servers. */
+  update(work: TaskAssignment): void {
     const before = this.#work.task.desiredState;
     this.#work = work;
     if (before === work.task.desiredState) return;
@@ -75,24 +75,24 @@ export class TaskController {
    * its status. When the driver recovers, the task is inspected and registered again.
    */
   async checkDriver(): Promise<void> {
-    const { lostReason } = this.#with.driver;
+    const { lostReason } = this.#options.driver;
     if (lostReason === this.#lostReason || this.#status.state !== "running") return;
     this.#lostReason = lostReason;
     if (lostReason === undefined) return this.#interrupt();
-    this.#move("running", { error: `state unknown: ${lostReason}` });
+    this.#transition("running", { error: `state unknown: ${lostReason}` });
     await this.#deregister();
   }
 
-  /** Goes on until `letGo`. */
+  /** Runs the state machine until `detach` is called. */
   async run(): Promise<void> {
-    while (!this.#isLetGo) {
+    while (!this.#isDetached) {
       const step = nextStep(this.#status.state, this.#work.task.desiredState);
       switch (step.kind) {
         case "move":
-          this.#move(step.to, { message: step.message });
+          this.#transition(step.to, { message: step.message });
           break;
         case "work":
-          await this.#take(step.work);
+          await this.#runStep(step.work);
           break;
         case "rest":
           await new Promise<void>((resolve) => (this.#changed = resolve));
@@ -103,19 +103,21 @@ export class TaskController {
     }
   }
 
-  /** Ends `run`. What runs keeps running. */
-  letGo(): void {
-    this.#isLetGo = true;
+  /** Ends `run` and leaves the workload running. */
+  detach(): void {
+    this.#isDetached = true;
     this.#interrupt();
     this.#changed();
   }
 
-  /** Ends the task, whatever its state, and removes what is left of it. Only after `run` has ended. */
+  /**
+   * Stops the task in any state and removes its resources. Call this only after `run` has ended.
+   */
   async remove(): Promise<void> {
-    await (isFinal(this.#status.state) ? this.#deregister() : this.#retire());
-    if (!isFinal(this.#status.state)) await this.#with.driver.stop(this.#work);
+    await (isFinal(this.#status.state) ? this.#deregister() : this.#drain());
+    if (!isFinal(this.#status.state)) await this.#options.driver.stop(this.#work);
     this.#isStopped = true;
-    await this.#with.driver.remove(this.#work.task.id);
+    await this.#options.driver.remove(this.#work.task.id);
   }
 
   #interrupt(): void {
@@ -123,67 +125,71 @@ export class TaskController {
     this.#step = undefined;
   }
 
-  async #take(work: DriverStep): Promise<void> {
+  async #runStep(work: DriverStep): Promise<void> {
     this.#step ??= new AbortController();
     const { signal } = this.#step;
     try {
-      await this.#do(work, signal);
+      await this.#executeStep(work, signal);
       this.#retryMs = RETRY_MIN_MS;
     } catch (error) {
-      if (signal.aborted) return; // another step is due, or the agent stops
-      // What cannot be stopped runs on, so nobody may take it for ended.
-      if (work === "stop" || isPassing(error)) await this.#later(error, signal);
+      if (signal.aborted) return; // The step was superseded, or the agent is stopping.
+      // A task that failed to stop is still running, so retry instead of reporting it as ended.
+      if (work === "stop" || isTransient(error)) await this.#backOff(error, signal);
       else await this.#fail(error);
     }
   }
 
-  async #do(kind: DriverStep, signal: AbortSignal): Promise<void> {
-    const { driver } = this.#with;
+  async #executeStep(kind: DriverStep, signal: AbortSignal): Promise<void> {
+    const { driver } = this.#options;
     const work = this.#work;
     switch (kind) {
       case "prepare":
         await driver.prepare(work, signal);
-        this.#move("ready", { message: "prepared" });
+        this.#transition("ready", { message: "prepared" });
         return;
       case "start": {
-        await this.#with.waitForSlot?.(signal);
+        await this.#options.waitForSlot?.(signal);
         this.#mayHaveStarted = true;
         const facts = await driver.start(work, signal);
         if (facts === undefined) return this.#finish(await driver.ended(work, signal));
         this.#register(facts);
-        this.#move("running", { message: "started", facts });
+        this.#transition("running", { message: "started", facts });
         return;
       }
       case "await-end": {
-        const facts = this.#registered ? undefined : await driver.start(work, signal); // it runs since an earlier life of this agent
+        // The task was started by a previous run of this agent.
+        const facts = this.#registered ? undefined : await driver.start(work, signal);
         if (facts !== undefined) this.#register(facts);
-        if (facts !== undefined && this.#status.error !== "") this.#move("running", { facts });
+        if (facts !== undefined && this.#status.error !== "") this.#transition("running", { facts });
         return this.#finish(await driver.ended(work, signal));
       }
       case "stop": {
-        await this.#retire();
+        await this.#drain();
         const facts = await driver.stop(work).catch((error: unknown) => {
           // A task that never started needs no engine to stop, so its replacement need not wait.
-          if (this.#mayHaveStarted || !isPassing(error)) throw error;
+          if (this.#mayHaveStarted || !isTransient(error)) throw error;
           return undefined;
         });
-        this.#move("shutdown", { message: "shutdown", ...(facts === undefined ? {} : { facts }) });
+        this.#transition("shutdown", { message: "shutdown", ...(facts === undefined ? {} : { facts }) });
       }
     }
   }
 
-  async #finish({ facts, fault }: Ending): Promise<void> {
-    // Others can replace it while the catalog takes it out.
-    const out = this.#deregister();
+  async #finish({ facts, fault }: TaskExit): Promise<void> {
+    // Report the exit without waiting for deregistration, so that a replacement can start.
+    const deregistered = this.#deregister();
     const exitCode = facts.exitCode ?? 0;
-    if (exitCode === 0 && fault === "") this.#move("complete", { message: "finished", facts });
-    else this.#move("failed", { error: exitText(exitCode, fault), facts });
-    await out;
+    if (exitCode === 0 && fault === "") this.#transition("complete", { message: "finished", facts });
+    else this.#transition("failed", { error: formatExitError(exitCode, fault), facts });
+    await deregistered;
   }
 
-  /** Before anybody is told that the task runs, so that whoever hears it finds it. */
-  #register(facts: Facts): void {
-    this.#with.registrations.register(instanceOf(this.#work, facts));
+  /**
+   * Registers the task in the catalog. Called before reporting `running`, so that a running task is
+   * always discoverable.
+   */
+  #register(facts: TaskRuntimeInfo): void {
+    this.#options.registrations.register(toTaskInstance(this.#work, facts));
     this.#registered = true;
     this.#mayBeInCatalog = true;
     this.#mayHaveStarted = true;
@@ -193,50 +199,50 @@ export class TaskController {
     if (!this.#mayBeInCatalog) return;
     this.#mayBeInCatalog = false;
     this.#registered = false;
-    const { registrations, clock, logger } = this.#with;
-    const out = registrations.deregister(this.#work.task.id).catch((error: unknown) => {
+    const { registrations, clock, logger } = this.#options;
+    const deregistered = registrations.deregister(this.#work.task.id).catch((error: unknown) => {
       passBugs(error);
-      logger.warn("Cannot deregister a task yet", { task: this.#work.task.id, error: messageOf(error) });
+      logger.warn("Failed to deregister a task; will retry", { task: this.#work.task.id, error: messageOf(error) });
     });
     await new Promise<void>((resolve, reject) => {
-      const timer = clock.after(DEREGISTER_PATIENCE_MS, resolve);
-      out.then(resolve, reject).finally(() => timer[Symbol.dispose]());
+      const timer = clock.after(DEREGISTER_TIMEOUT_MS, resolve);
+      deregistered.then(resolve, reject).finally(() => timer[Symbol.dispose]());
     });
   }
 
-  /** Nobody may find the task any more, or wait for its answer, when it is told to stop. */
-  async #retire(): Promise<void> {
+  /** Deregisters the task and drains its traffic before it is stopped. */
+  async #drain(): Promise<void> {
     const { ports, networks } = this.#work.task;
-    const isReached = this.#status.state === "running" && (networks.length > 0 || ports.some(({ PublishMode }) => PublishMode !== "host"));
-    await Promise.all([this.#deregister(), isReached ? this.#with.registrations.retire(this.#work.task) : undefined]);
+    const isRoutable = this.#status.state === "running" && (networks.length > 0 || ports.some(({ PublishMode }) => PublishMode !== "host"));
+    await Promise.all([this.#deregister(), isRoutable ? this.#options.registrations.retire(this.#work.task) : undefined]);
   }
 
   async #fail(error: unknown): Promise<void> {
     const { state } = this.#status;
-    this.#with.logger.warn("Task failed", { task: this.#work.task.id, state, error: messageOf(error) });
+    this.#options.logger.warn("Task failed", { task: this.#work.task.id, state, error: messageOf(error) });
     await this.#deregister();
-    this.#move(state === "starting" || state === "running" ? "failed" : "rejected", { error: messageOf(error) });
+    this.#transition(state === "starting" || state === "running" ? "failed" : "rejected", { error: messageOf(error) });
   }
 
-  async #later(error: unknown, signal: AbortSignal): Promise<void> {
-    this.#with.logger.debug("Trying a step again", { task: this.#work.task.id, state: this.#status.state, error: messageOf(error) });
-    await pause(this.#with.clock, this.#retryMs, signal);
+  async #backOff(error: unknown, signal: AbortSignal): Promise<void> {
+    this.#options.logger.debug("Retrying a task step", { task: this.#work.task.id, state: this.#status.state, error: messageOf(error) });
+    await pause(this.#options.clock, this.#retryMs, signal);
     this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MAX_MS);
   }
 
-  #move(state: TaskState, what: { readonly message?: string; readonly error?: string; readonly facts?: Facts }): void {
-    const { facts } = what;
+  #transition(state: TaskState, details: { readonly message?: string; readonly error?: string; readonly facts?: TaskRuntimeInfo }): void {
+    const { facts } = details;
     const { message, containerId, pid, exitCode, ports } = this.#status;
     this.#status = {
       state,
-      at: this.#with.clock.wall(),
-      message: what.message ?? message,
-      error: what.error ?? "",
+      at: this.#options.clock.wall(),
+      message: details.message ?? message,
+      error: details.error ?? "",
       containerId: facts?.containerId || containerId,
       pid: facts?.pid ?? pid,
       exitCode: facts === undefined ? exitCode : facts.exitCode,
       ports: facts?.ports ?? ports,
     };
-    this.#with.onStatus(this.#status);
+    this.#options.onStatus(this.#status);
   }
 }

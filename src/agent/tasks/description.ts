@@ -5,7 +5,7 @@ import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { GenericResource, Labels, MissingCapabilities, NodeDescription } from "../../model/index.ts";
-import { objectIn } from "./docker/inspected.ts";
+import { getObjectField } from "./docker/container-state.ts";
 import type { EngineInfo, EngineMonitor } from "./docker/monitor.ts";
 import { DESCRIPTION_INTERVAL_MS, RETRY_MAX_MS } from "./limits.ts";
 
@@ -14,22 +14,22 @@ export interface DescriptionOptions {
   readonly logger: Logger;
   readonly machine: Machine;
   readonly monitor: EngineMonitor | undefined;
-  /** Whether plain processes run here. */
+  /** Whether this node runs process tasks. */
   readonly processes: boolean;
   /** Returns what the node lacks, apart from a working engine, which `monitor` reports. */
   missingCapabilities(): Promise<MissingCapabilities>;
-  /** What the node's certificate says; `undefined` while it has none. */
+  /** Returns the node's TLS info, or `undefined` if it has no certificate yet. */
   tls(): NodeDescription["TLSInfo"];
-  /** Gets the first description and every one that differs from the last. */
+  /** Called with the first description and on every change. */
   onChange(description: NodeDescription): void;
 }
 
 /** Describes this node at startup, periodically, and when its engine fails or recovers. */
-export class Description {
+export class NodeDescriber {
   readonly #options: DescriptionOptions;
   #last: NodeDescription | undefined;
-  #known: () => void = () => undefined;
-  readonly #first = new Promise<void>((resolve) => (this.#known = resolve));
+  #resolveFirst: () => void = () => undefined;
+  readonly #first = new Promise<void>((resolve) => (this.#resolveFirst = resolve));
 
   constructor(scope: Scope, options: DescriptionOptions) {
     this.#options = options;
@@ -44,7 +44,7 @@ export class Description {
         await pause(options.clock, read ? DESCRIPTION_INTERVAL_MS : RETRY_MAX_MS, wake.signal);
       }
       // Tasks that wait for the description must not delay the agent's shutdown.
-      this.#known();
+      this.#resolveFirst();
     });
   }
 
@@ -62,11 +62,11 @@ export class Description {
         this.#last = description;
         this.#options.onChange(description);
       }
-      this.#known();
+      this.#resolveFirst();
       return true;
     } catch (error) {
       passBugs(error);
-      this.#options.logger.warn("Cannot describe this node yet", { error: messageOf(error) });
+      this.#options.logger.warn("Failed to describe this node; retrying", { error: messageOf(error) });
       return false;
     }
   }
@@ -74,7 +74,7 @@ export class Description {
   async #describe(): Promise<NodeDescription> {
     const { monitor, machine, processes, missingCapabilities, tls } = this.#options;
     const [info, outage] = [monitor?.info, monitor?.outage];
-    const base = info === undefined ? ofMachine(await machine.report(), machine.runtime()) : ofEngine(info);
+    const base = info === undefined ? describeFromMachine(await machine.report(), machine.runtime()) : describeFromEngine(info);
     const missing = { ...(await missingCapabilities()), ...(outage && { containers: { reason: outage.reason } }) };
     const tlsInfo = tls();
     return {
@@ -103,17 +103,17 @@ function listPlugins({ info, plugins }: EngineInfo): NonNullable<NodeDescription
   const enabled = plugins.filter(({ Enabled }) => Enabled === true);
   return [...PLUGIN_TYPES].flatMap(([capability, Type]) => {
     const managed = enabled.filter((plugin) => {
-      const interfaces = textsIn(objectIn(objectIn(plugin, "Config"), "Interface")["Types"]);
+      const interfaces = toStringArray(getObjectField(getObjectField(plugin, "Config"), "Interface")["Types"]);
       return interfaces.some((name) => name.startsWith(`docker.${capability}/`));
     });
-    const names = new Set([...textsIn(objectIn(info, "Plugins")[Type]), ...managed.map(({ Name }) => String(Name))]);
+    const names = new Set([...toStringArray(getObjectField(info, "Plugins")[Type]), ...managed.map(({ Name }) => String(Name))]);
     return [...names].sort().map((Name) => ({ Type, Name }));
   });
 }
 
-function ofEngine(engine: EngineInfo): NodeDescription {
+function describeFromEngine(engine: EngineInfo): NodeDescription {
   const { info } = engine;
-  const labels = textsIn(info["Labels"]);
+  const labels = toStringArray(info["Labels"]);
   const generic = info["GenericResources"];
   return {
     Hostname: String(info["Name"] ?? ""),
@@ -121,17 +121,17 @@ function ofEngine(engine: EngineInfo): NodeDescription {
     Resources: {
       NanoCPUs: Number(info["NCPU"] ?? 0) * 1e9,
       MemoryBytes: Number(info["MemTotal"] ?? 0),
-      ...(isJsonArray(generic) ? { GenericResources: generic.flatMap(resourceOf) } : {}),
+      ...(isJsonArray(generic) ? { GenericResources: generic.flatMap(parseGenericResource) } : {}),
     },
     Engine: {
       EngineVersion: String(info["ServerVersion"] ?? ""),
-      ...(labels.length === 0 ? {} : { Labels: labelsOf(labels) }),
+      ...(labels.length === 0 ? {} : { Labels: parseLabels(labels) }),
       Plugins: listPlugins(engine),
     },
   };
 }
 
-function ofMachine(report: JsonObject, runtime: Readonly<Record<string, string>>): NodeDescription {
+function describeFromMachine(report: JsonObject, runtime: Readonly<Record<string, string>>): NodeDescription {
   const [host, memory] = [report["Host"], report["Memory"]];
   return {
     Hostname: isJsonObject(host) ? String(host["hostname"] ?? "") : "",
@@ -141,17 +141,17 @@ function ofMachine(report: JsonObject, runtime: Readonly<Record<string, string>>
   };
 }
 
-function resourceOf(value: JsonValue): readonly GenericResource[] {
+function parseGenericResource(value: JsonValue): readonly GenericResource[] {
   if (!isJsonObject(value)) return [];
   const { NamedResourceSpec: named, DiscreteResourceSpec: amount } = value;
   if (isJsonObject(named)) return [{ NamedResourceSpec: { Kind: String(named["Kind"]), Value: String(named["Value"]) } }];
   return isJsonObject(amount) ? [{ DiscreteResourceSpec: { Kind: String(amount["Kind"]), Value: Number(amount["Value"]) } }] : [];
 }
 
-function textsIn(value: JsonValue | undefined): readonly string[] {
+function toStringArray(value: JsonValue | undefined): readonly string[] {
   return isJsonArray(value) ? value.map(String) : [];
 }
 
-function labelsOf(lines: readonly string[]): Labels {
+function parseLabels(lines: readonly string[]): Labels {
   return Object.fromEntries(lines.map((line) => line.split(/=(.*)/s).slice(0, 2)).map(([name = "", value = ""]) => [name, value]));
 }

@@ -1,2 +1,2 @@
-export type { Facts, Registrations, RunnerPort, TaskInstance } from "./ports.ts";
+export type { TaskRuntimeInfo, Registrations, RunnerClient, TaskInstance } from "./interfaces.ts";
 export { type Runner, type RunnerOptions, startRunner, type TaskOutput } from "./start.ts";

@@ -1,30 +1,33 @@
 import type { Labels } from "../../model/index.ts";
-import type { Facts, TaskInstance, Work } from "./ports.ts";
+import type { TaskRuntimeInfo, TaskInstance, TaskAssignment } from "./interfaces.ts";
 
-/** Labels that Docker's tools put on services for themselves. */
-const INTERNAL = "com.docker.";
+/** Prefix of the internal labels that Docker's tools put on services. */
+const DOCKER_LABEL_PREFIX = "com.docker.";
 
 /**
- * A running task as the catalog shows it. Where it has taken ports of the node, it is reached there, by the first of them; otherwise at its own address and the
- * port that its service names.
+ * Builds the catalog entry for a running task. It uses the node's address and the first host port
+ * if there is one, and otherwise the task's own address and the service's target port.
  */
-export function instanceOf({ task }: Work, { ports, address, hasHealthCheck }: Facts): TaskInstance {
-  const [taken] = ports;
-  const place = taken === undefined ? { address, port: task.ports[0]?.TargetPort ?? 0 } : { address: "", port: taken.PublishedPort ?? 0 };
+export function toTaskInstance({ task }: TaskAssignment, { ports, address, hasHealthCheck }: TaskRuntimeInfo): TaskInstance {
+  const [hostPort] = ports;
+  const endpoint = hostPort === undefined ? { address, port: task.ports[0]?.TargetPort ?? 0 } : { address: "", port: hostPort.PublishedPort ?? 0 };
   const all = Object.fromEntries(ports.map(({ TargetPort, PublishedPort }) => [`port-${TargetPort}`, String(PublishedPort)]));
   return {
     id: task.id,
     service: task.serviceName,
-    tags: [...new Set([...tagsOf(task.serviceLabels), ...tagsOf(task.spec.ContainerSpec?.Labels ?? {})])],
+    tags: [...new Set([...labelsToTags(task.serviceLabels), ...labelsToTags(task.spec.ContainerSpec?.Labels ?? {})])],
     meta: { "service-id": task.serviceId, slot: String(task.slot), ...(Object.keys(all).length > 1 ? all : {}) },
-    ...place,
+    ...endpoint,
     hasHealthCheck,
   };
 }
 
-/** `name=value`, as load balancers read them from the catalog; a label without a value is a tag of its own. */
-function tagsOf(labels: Labels): readonly string[] {
+/**
+ * Converts labels to `name=value` tags, as load balancers expect. A label without a value becomes a
+ * plain tag.
+ */
+function labelsToTags(labels: Labels): readonly string[] {
   return Object.entries(labels)
-    .filter(([name]) => !name.startsWith(INTERNAL))
+    .filter(([name]) => !name.startsWith(DOCKER_LABEL_PREFIX))
     .map(([name, value]) => (value === "" ? name : `${name}=${value}`));
 }

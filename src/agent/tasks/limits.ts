@@ -1,23 +1,32 @@
-/** A step that nobody knows the outcome of is taken again so soon, doubling up to the second figure: an engine needs some seconds for a restart. */
+/**
+ * Initial delay before retrying a step after a transient error. Doubles up to `RETRY_MAX_MS`, since
+ * an engine restart takes a few seconds.
+ */
 export const RETRY_MIN_MS = 100;
 export const RETRY_MAX_MS = 5_000;
-/** How long a task that is to stop waits until the catalog has taken it out. Without a leader it would wait for ever. */
-export const DEREGISTER_PATIENCE_MS = 1_000;
-/** States that a task only passes through are told when nothing more important has come within this. */
-export const PASSING_STATE_MS = 100;
-/** At most so many statuses a report: some hundred bytes each. */
+/**
+ * Maximum time that a stopping task waits for deregistration, which would never finish without a
+ * leader.
+ */
+export const DEREGISTER_TIMEOUT_MS = 1_000;
+/** Delay before reporting an intermediate task state, which a later state usually supersedes. */
+export const INTERMEDIATE_STATE_DELAY_MS = 100;
+/** Maximum statuses per report, at a few hundred bytes each. */
 export const REPORT_MAX_STATUSES = 500;
-/** How long a task's own stop may take when its specification says nothing. Docker docs, service create. */
+/** Default stop grace period. Matches `docker service create`. */
 export const STOP_GRACE_MS = 10_000;
-/** What the engine needs beside the grace period for ending a container: it waits some seconds for its own helpers. */
+/**
+ * Extra time beyond the grace period for the engine to stop a container, since it also waits for
+ * its helper processes.
+ */
 export const STOP_EXTRA_MS = 30_000;
-/** How soon a network for containers that are no tasks is made again when the engine was away or refused it. */
-export const OFFER_AGAIN_MS = 500;
+/** Delay before retrying the creation of an attachable network. */
+export const ATTACHABLE_RETRY_MS = 500;
 /** Interval at which the agent checks that the engine still has the attachable networks. */
-export const OFFER_CHECK_MS = 30_000;
-/** Containers that join their networks within so long are looked for together. */
-export const ATTACHED_TOGETHER_MS = 50;
-/** The node's description is read again so often. */
+export const ATTACHABLE_CHECK_MS = 30_000;
+/** Debounce interval for containers that join networks. */
+export const ATTACH_DEBOUNCE_MS = 50;
+/** Interval at which the node description is refreshed. */
 export const DESCRIPTION_INTERVAL_MS = 20_000;
 /** Pause between probes of the engine. A probe costs the engine less than a millisecond. */
 export const ENGINE_PROBE_INTERVAL_MS = 2_000;
@@ -27,43 +36,49 @@ export const ENGINE_PROBE_TIMEOUT_MS = 10_000;
 export const ENGINE_FIRST_PROBE_MS = 3_000;
 /** After an outage this long, running containers count as lost. A restart of dockerd is shorter. */
 export const ENGINE_LOST_MS = 20_000;
-/** Exit code of what was ended by force: 128 and the number of SIGKILL. */
-export const KILLED = 137;
+/** Exit code of a killed process: 128 plus SIGKILL. */
+export const KILLED_EXIT_CODE = 137;
 /** How long a task with a local image waits for its registry, which usually needs 1 to 2 s. */
 export const REGISTRY_TIMEOUT_MS = 5_000;
 /** After such a timeout, tasks use their local images for this long, so a rollout waits only once. */
 export const REGISTRY_BACKOFF_MS = 60_000;
 /** How often a node compares its containers and processes with its tasks: one list request. */
 export const RECONCILE_INTERVAL_MS = 15_000;
-/** A pull of some gigabytes over a slow line. */
+/** Timeout for an image pull. Allows for several gigabytes over a slow link. */
 export const PULL_TIMEOUT_MS = 3_600_000;
 /**
- * Ports for processes: below those that systems give to outgoing connections, so that none is taken between choice and use, and below those that services publish
- * on all nodes.
+ * Port range for process tasks. It is below the ephemeral range, so that no outgoing connection
+ * takes a port before the process binds it, and below the automatic ingress ports.
  */
 export const PROCESS_PORT_FIRST = 20_000;
 export const PROCESS_PORT_LAST = 29_999;
-/** Health checks that do not say otherwise. Docker docs, HEALTHCHECK. */
+/** Health check defaults. Matches Docker's `HEALTHCHECK`. */
 export const HEALTH_INTERVAL_MS = 30_000;
 export const HEALTH_TIMEOUT_MS = 30_000;
 export const HEALTH_RETRIES = 3;
-/** A process that starts is asked so often at least. */
+/** Maximum interval between health checks while a process is starting. */
 export const HEALTH_START_INTERVAL_MS = 500;
-/** Of a health check's output so much is kept: a line or two say why. */
+/** Amount of health check output to retain, enough for a short error message. */
 export const HEALTH_OUTPUT_BYTES = 4096;
-/** A process's output and its errors are kept in two files each of this size: as much as a screen can show in hours. */
+/**
+ * Maximum size of a process log file. Stdout and stderr each keep the current file and one rotated
+ * file.
+ */
 export const OUTPUT_MAX_BYTES = 4 * 1024 * 1024;
-/** The time of output is noted so often at most. */
-export const OUTPUT_NOTE_MS = 100;
-/** A file of times that is longer begins anew with its output. */
-export const OUTPUT_MAX_NOTES = 100_000;
-/** Output is looked for so often where the system does not tell of it. */
+/** Minimum interval between recorded log timestamps. */
+export const OUTPUT_TIMESTAMP_INTERVAL_MS = 100;
+/** Number of recorded timestamps after which a log file is rotated. */
+export const OUTPUT_MAX_TIMESTAMPS = 100_000;
+/** Polling interval for new output if file watching is unavailable. */
 export const OUTPUT_POLL_MS = 1_000;
-/** And so often where it does. */
-export const OUTPUT_LOOK_MS = 60_000;
-/** Name servers that an engine asks for a container. */
-export const maxNameServers = 3;
-/** Sandboxes are made and removed when no task has come or gone for so long: they would slow its start. */
-export const SANDBOX_CALM_MS = 1_000;
-/** Pause after the engine has refused one. */
+/** Fallback polling interval for new output if file watching is available. */
+export const OUTPUT_FALLBACK_POLL_MS = 60_000;
+/** Maximum number of DNS servers that the engine uses for a container. */
+export const MAX_NAME_SERVERS = 3;
+/**
+ * Idle time after the last task start or exit before sandboxes are created or removed, so that they
+ * do not slow down tasks.
+ */
+export const SANDBOX_IDLE_MS = 1_000;
+/** Delay before retrying after the engine rejects a sandbox operation. */
 export const SANDBOX_RETRY_MS = 60_000;

@@ -1,26 +1,29 @@
 import type { PrivateFiles } from "../../lib/platform/index.ts";
 import { messageOf } from "../../lib/util/errors.ts";
 import { type ContainerSpec, expandPayload } from "../../model/index.ts";
-import type { Expanded } from "./expanded.ts";
-import { TaskFault } from "./fault.ts";
-import type { Work } from "./ports.ts";
+import type { ExpandedSpec } from "./expand-spec.ts";
+import { TaskError } from "./errors.ts";
+import type { TaskAssignment } from "./interfaces.ts";
 
-/** A secret or config that a task gets as a file. */
+/** A secret or config that is mounted into a task as a file. */
 export interface Payload {
   readonly kind: "secret" | "config";
   readonly id: string;
-  /** What users call it. */
+  /** The user-visible name. */
   readonly name: string;
-  /** Name of its file on the node, nobody else's of this task. */
+  /** The file name on the node, unique within the task. */
   readonly file: string;
-  /** As the user gave it: a secret's below `/run/secrets`, a config's below `/`, unless it is absolute. */
+  /**
+   * The target path from the spec. A relative path is under `/run/secrets` for secrets and under
+   * `/` for configs.
+   */
   readonly target: string;
   readonly uid: string;
   readonly gid: string;
   readonly mode: number;
 }
 
-export function payloadsOf({ Secrets: secrets = [], Configs: configs = [] }: ContainerSpec): readonly Payload[] {
+export function listPayloads({ Secrets: secrets = [], Configs: configs = [] }: ContainerSpec): readonly Payload[] {
   const all = [
     ...secrets.map(({ File, SecretID, SecretName }) => ({ kind: "secret" as const, id: SecretID, name: SecretName, File })),
     ...configs.map(({ File, ConfigID, ConfigName }) => ({ kind: "config" as const, id: ConfigID, name: ConfigName, File })),
@@ -37,15 +40,18 @@ export interface UnownedPayload extends Pick<Payload, "kind" | "name" | "file" |
   readonly bytes: Buffer;
 }
 
-/** The secrets and configs of this node's tasks as files: a folder for each task, in memory where the machine can. */
+/**
+ * Stores the secrets and configs of this node's tasks in one directory per task, on a tmpfs if
+ * possible.
+ */
 export class TaskFiles {
   readonly #files: PrivateFiles;
-  readonly #folder: Promise<string>;
+  readonly #directory: Promise<string>;
 
-  /** `onDisk`: where they are when nothing else is to be had. */
+  /** `onDisk` is the fallback directory if no tmpfs is available. */
   constructor(files: PrivateFiles, { nodeId, onDisk }: { readonly nodeId: string; readonly onDisk: string }) {
     this.#files = files;
-    this.#folder = files.memoryFolder(`kvorum-${nodeId}`).then((inMemory) => inMemory ?? onDisk);
+    this.#directory = files.memoryFolder(`kvorum-${nodeId}`).then((inMemory) => inMemory ?? onDisk);
   }
 
   /** The owner of all files if the agent cannot change owners; `undefined` for root. */
@@ -53,25 +59,25 @@ export class TaskFiles {
     return this.#files.fixedOwner;
   }
 
-  async folderOf(taskId: string): Promise<string> {
-    return `${await this.#folder}/${taskId}`;
+  async getDirectory(taskId: string): Promise<string> {
+    return `${await this.#directory}/${taskId}`;
   }
 
-  /** Makes the task's folder, for a user of this node: nobody else may look into it. */
-  async makeFolder(taskId: string, owner: { readonly uid: number; readonly gid: number }): Promise<void> {
-    await this.#files.makeFolder(await this.folderOf(taskId), owner);
+  /** Creates the task's directory, accessible only to `owner`. */
+  async createDirectory(taskId: string, owner: { readonly uid: number; readonly gid: number }): Promise<void> {
+    await this.#files.makeFolder(await this.getDirectory(taskId), owner);
   }
 
   /**
    * Writes each file, with templates expanded. Returns the payloads whose owner the agent lacks the
-   * privilege to set. Rejects with a `TaskFault` that matches Swarm's message.
+   * privilege to set. Rejects with a `TaskError` that matches Swarm's message.
    */
-  async write(work: Work, { spec, context }: Expanded, nameOf: (payload: Payload) => string): Promise<readonly UnownedPayload[]> {
-    const payloads = payloadsOf(spec).map((payload) => ({ ...payload, content: contentOf(work, payload) }));
+  async write(work: TaskAssignment, { spec, context }: ExpandedSpec, getFileName: (payload: Payload) => string): Promise<readonly UnownedPayload[]> {
+    const payloads = listPayloads(spec).map((payload) => ({ ...payload, content: getPayloadContent(work, payload) }));
     const quotable = (kind: Payload["kind"]): ReadonlyMap<string, string> =>
       new Map(payloads.filter((one) => one.kind === kind).map(({ target, content }) => [target, content.bytes.toString("utf8")]));
     const quoting = { ...context, env: spec.Env ?? [], secrets: quotable("secret"), configs: quotable("config") };
-    const folder = await this.folderOf(work.task.id);
+    const directory = await this.getDirectory(work.task.id);
     const unowned: UnownedPayload[] = [];
     for (const payload of payloads) {
       const { kind, id, name, file, content } = payload;
@@ -80,39 +86,42 @@ export class TaskFiles {
         try {
           bytes = Buffer.from(expandPayload(bytes.toString("utf8"), quoting));
         } catch (error) {
-          throw new TaskFault(`unable to get ${kind} from ${kind} store: failed to expand templated ${kind} ${id}: ${messageOf(error)}`, { cause: error });
+          throw new TaskError(`unable to get ${kind} from ${kind} store: failed to expand templated ${kind} ${id}: ${messageOf(error)}`, { cause: error });
         }
       }
-      const wanted = { mode: payload.mode & 0o777, uid: numberOf(payload.uid), gid: numberOf(payload.gid) };
-      await this.#files.write(`${folder}/${nameOf(payload)}`, bytes, { ...wanted, ...this.fixedOwner });
-      if (this.fixedOwner !== undefined) unowned.push({ kind, name, file, bytes, ...wanted });
+      const attributes = { mode: payload.mode & 0o777, uid: parseNumericId(payload.uid), gid: parseNumericId(payload.gid) };
+      await this.#files.write(`${directory}/${getFileName(payload)}`, bytes, { ...attributes, ...this.fixedOwner });
+      if (this.fixedOwner !== undefined) unowned.push({ kind, name, file, bytes, ...attributes });
     }
     return unowned;
   }
 
-  /** Makes an empty file, for what only wants to see that it is there. */
+  /** Creates an empty placeholder file. */
   async touch(taskId: string, name: string): Promise<void> {
-    await this.#files.write(`${await this.folderOf(taskId)}/${name}`, new Uint8Array(), { mode: 0o600, uid: -1, gid: -1 });
+    await this.#files.write(`${await this.getDirectory(taskId)}/${name}`, new Uint8Array(), { mode: 0o600, uid: -1, gid: -1 });
   }
 
   async remove(taskId: string): Promise<void> {
-    await this.#files.remove(await this.folderOf(taskId));
+    await this.#files.remove(await this.getDirectory(taskId));
   }
 
-  /** For a node that runs no tasks any more. */
+  /** Removes the files of all tasks. Called when the node stops running tasks. */
   async removeAll(): Promise<void> {
-    await this.#files.remove(await this.#folder);
+    await this.#files.remove(await this.#directory);
   }
 }
 
-function contentOf({ assigned }: Work, { kind, id, name }: Payload): { readonly bytes: Buffer; readonly isTemplate: boolean } {
+function getPayloadContent({ assigned }: TaskAssignment, { kind, id, name }: Payload): { readonly bytes: Buffer; readonly isTemplate: boolean } {
   const row = (kind === "secret" ? assigned.secrets : assigned.configs).find((one) => one.id === id);
-  if (row === undefined) throw new TaskFault(`unable to get ${kind} from ${kind} store: ${kind} ${name} not found`);
+  if (row === undefined) throw new TaskError(`unable to get ${kind} from ${kind} store: ${kind} ${name} not found`);
   return { bytes: Buffer.from(row.spec.Data ?? "", "base64"), isTemplate: (row.spec.Templating?.Name ?? "") !== "" };
 }
 
-/** A user or group by its number. Names are those of the container, which nobody has looked into. */
-function numberOf(text: string): number {
-  if (!/^[+-]?\d+$/.test(text)) throw new TaskFault(`strconv.Atoi: parsing ${JSON.stringify(text)}: invalid syntax`);
+/**
+ * Parses a numeric user or group ID. Names cannot be resolved, since they are defined inside the
+ * container.
+ */
+function parseNumericId(text: string): number {
+  if (!/^[+-]?\d+$/.test(text)) throw new TaskError(`strconv.Atoi: parsing ${JSON.stringify(text)}: invalid syntax`);
   return Number(text);
 }

@@ -1,46 +1,54 @@
 import { setMaxListeners } from "node:events";
 import { resolve } from "node:path";
-import { Engine, engineOf, validateDockerHost } from "../../lib/docker-client/index.ts";
+import { Engine, parseDockerHost, validateDockerHost } from "../../lib/docker-client/index.ts";
 import type { Logger, RealPlatform } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { isProcessImage, type LogLine, type MissingCapabilities, type NodeDescription, type TaskLogOptions, type TaskRow } from "../../model/index.ts";
-import { Description } from "./description.ts";
+import { NodeDescriber } from "./description.ts";
 import { EngineDriver } from "./docker/driver.ts";
 import { FormerNodes } from "./docker/former-nodes.ts";
 import { EngineMonitor } from "./docker/monitor.ts";
-import { TaskFault } from "./fault.ts";
+import { TaskError } from "./errors.ts";
 import { TaskFiles } from "./payloads.ts";
-import type { Driver, Registrations, RunnerPort, SharedNetworks } from "./ports.ts";
+import type { Driver, Registrations, RunnerClient, SharedNetworks } from "./interfaces.ts";
 import { ProcessDriver } from "./process/driver.ts";
 import { Reporter } from "./reporter.ts";
-import { Tasks } from "./tasks.ts";
+import { TaskManager } from "./tasks.ts";
 
 export interface RunnerOptions {
-  /** Of the swarm. */
+  /** The swarm node ID. */
   readonly nodeId: string;
   readonly platform: Pick<
     RealPlatform,
     "clock" | "random" | "files" | "network" | "machine" | "detached" | "processes" | "privateFiles" | "accounts" | "limitedGroups" | "growingFiles"
   >;
   readonly logger: Logger;
-  readonly port: RunnerPort;
+  readonly port: RunnerClient;
   readonly registrations: Registrations;
-  /** What the node's certificate says, for its description; `undefined` while it has none. */
+  /**
+   * Returns the TLS info for the node description, or `undefined` if the node has no certificate
+   * yet.
+   */
   readonly tls?: () => NodeDescription["TLSInfo"];
-  /** The engine that runs containers, as `DOCKER_HOST` has it; `undefined`: this node has none. */
+  /**
+   * The Docker Engine address in `DOCKER_HOST` format, or `undefined` if this node has no engine.
+   */
   readonly engine: string | undefined;
-  /** Missing: containers on an overlay network reach those of their own node alone. */
+  /** If omitted, containers on an overlay network can reach only those on the same node. */
   readonly sharedNetworks?: SharedNetworks | undefined;
   /** Returns what the node lacks outside the drivers, such as overlays. Polled periodically. */
   readonly missingCapabilities?: () => MissingCapabilities | Promise<MissingCapabilities>;
-  /** Of this agent alone: what its tasks need on this machine. Secrets are not among it where the machine can keep files in memory. */
+  /**
+   * This agent's private directory for task state. Secrets are stored here only if no tmpfs is
+   * available.
+   */
   readonly folder: string;
-  /** Containers to keep ready, each with a network for a task. None when not given. */
+  /** Number of spare network sandboxes to keep ready. Defaults to 0. */
   readonly spareSandboxes?: number;
-  /** Plain processes; `undefined`: this node runs none. */
+  /** Options for process tasks, or `undefined` to disable them. */
   readonly processes:
     | {
-        /** Where a process runs that does not say where. */
+        /** The default working directory. */
         readonly workingFolder: string;
         /** The agent's own environment. */
         readonly env: Readonly<Record<string, string | undefined>>;
@@ -50,23 +58,26 @@ export interface RunnerOptions {
 
 export interface TaskOutput {
   readonly taskId: string;
-  /** Some at a time, the oldest first. */
+  /** Batches of log lines, oldest first. */
   readonly lines: AsyncIterable<readonly LogLine[]>;
 }
 
 export interface Runner {
-  /** Whether no task runs here or is about to. */
+  /** Whether no task is running or starting on this node. */
   readonly idle: boolean;
-  /** Ends all tasks and takes away what is left of them: for a node that leaves its cluster. */
+  /** Stops and removes all tasks. Called when the node leaves its cluster. */
   removeAll(): Promise<void>;
-  /** What tasks of this node have written: those of a service, or one of them. */
-  logs(of: { readonly serviceId: string } | { readonly taskId: string }, wish: TaskLogOptions, signal: AbortSignal): readonly TaskOutput[];
+  /** Returns the logs of one local task, or of all local tasks of a service. */
+  logs(of: { readonly serviceId: string } | { readonly taskId: string }, logOptions: TaskLogOptions, signal: AbortSignal): readonly TaskOutput[];
 }
 
 const PROCESSES_OFF = "Process tasks are disabled; start the agent with -enable-process-tasks, or set enable_process_tasks";
 const NO_ENGINE = "The agent is configured without a container engine; set engine to the address of one";
 
-/** Runs the tasks that the servers give this node, until the scope closes: then they run on, and the next runner takes them over. */
+/**
+ * Runs this node's assigned tasks until the scope closes. The tasks then keep running, and the next
+ * runner adopts them.
+ */
 export function startRunner(scope: Scope, options: RunnerOptions): Runner {
   const { platform, logger, nodeId, port, registrations, spareSandboxes = 0, tls = () => undefined } = options;
   const { clock } = platform;
@@ -75,7 +86,7 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
   const reporter = new Reporter({ nodeId, port, clock, logger, signal: scope.signal });
   const engineError = options.engine === undefined ? NO_ENGINE : validateDockerHost(options.engine);
   if (options.engine !== undefined && engineError !== undefined) logger.warn("Cannot run containers", { reason: engineError });
-  const engine = options.engine === undefined || engineError !== undefined ? undefined : scope.use(new Engine(engineOf(options.engine), clock));
+  const engine = options.engine === undefined || engineError !== undefined ? undefined : scope.use(new Engine(parseDockerHost(options.engine), clock));
   const monitor = engine && new EngineMonitor(scope, { engine, clock, logger });
   const node = (): Promise<NodeDescription> => description.current();
   const taskFiles = new TaskFiles(platform.privateFiles, { nodeId, onDisk: `${options.folder}/files` });
@@ -101,8 +112,8 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
       : new ProcessDriver({ ...platform, ...options.processes, logger, taskFiles, node, folder: `${options.folder}/processes` });
   const processDriver: Driver = processes ?? unavailableDriver("processes", PROCESSES_OFF);
   const containerDriver: Driver = containers ?? unavailableDriver("containers", engineError ?? NO_ENGINE);
-  const driverOf = (task: TaskRow): Driver => (isProcess(task) ? processDriver : containerDriver);
-  const description: Description = new Description(scope, {
+  const getDriver = (task: TaskRow): Driver => (isProcess(task) ? processDriver : containerDriver);
+  const description: NodeDescriber = new NodeDescriber(scope, {
     clock,
     logger,
     machine: platform.machine,
@@ -116,25 +127,25 @@ export function startRunner(scope: Scope, options: RunnerOptions): Runner {
     }),
     onChange: (current) => reporter.description(current),
   });
-  const tasks = new Tasks(scope, {
+  const tasks = new TaskManager(scope, {
     clock,
     logger,
     port,
     registrations,
     reporter,
     drivers: [containers, processes].filter((driver) => driver !== undefined),
-    driverOf,
+    getDriver,
   });
   monitor?.onChange(() => tasks.reconcile());
   return {
     get idle() {
       return tasks.idle;
     },
-    logs: (of, wish, signal) =>
+    logs: (of, logOptions, signal) =>
       tasks
         .all()
         .filter((task) => ("taskId" in of ? task.id === of.taskId : task.serviceId === of.serviceId))
-        .map((task) => ({ taskId: task.id, lines: driverOf(task).logs(task, wish, signal) })),
+        .map((task) => ({ taskId: task.id, lines: getDriver(task).logs(task, logOptions, signal) })),
     removeAll: async () => {
       const hadContainers = tasks.all().some((task) => !isProcess(task));
       const isComplete = await tasks.removeAll();
@@ -153,20 +164,20 @@ function isProcess({ spec }: TaskRow): boolean {
 
 /** Returns a driver that reports its absence, and rejects tasks that an older leader assigns. */
 function unavailableDriver(capability: "containers" | "processes", reason: string): Driver {
-  const refuse = (): Promise<never> => Promise.reject(new TaskFault(reason));
-  const nothing = (): Promise<undefined> => Promise.resolve(undefined);
+  const reject = (): Promise<never> => Promise.reject(new TaskError(reason));
+  const noop = (): Promise<undefined> => Promise.resolve(undefined);
   const logs = async function* (): AsyncGenerator<readonly LogLine[]> {
-    // it has written nothing
+    // There are no logs.
   };
   return {
     logs,
-    prepare: refuse,
-    start: refuse,
-    ended: refuse,
-    stop: nothing,
-    remove: nothing,
-    existing: () => Promise.resolve([]),
-    keepNetworks: nothing,
+    prepare: reject,
+    start: reject,
+    ended: reject,
+    stop: noop,
+    remove: noop,
+    listTaskIds: () => Promise.resolve([]),
+    keepNetworks: noop,
     missingCapabilities: async () => ({ [capability]: { reason } }),
   };
 }

@@ -1,6 +1,6 @@
 import { TASK_STATES, type TaskState } from "../../model/index.ts";
 
-/** What a task needs next: a move to another state that costs nothing, work of the driver, or nothing until something changes. */
+/** A task's next action: a plain state transition, a driver operation, or waiting for a change. */
 export type Step =
   | { readonly kind: "move"; readonly to: TaskState; readonly message: string }
   | { readonly kind: "work"; readonly work: DriverStep }
@@ -14,21 +14,24 @@ export function isPast(state: TaskState, other: TaskState): boolean {
   return (ORDER.get(state) ?? 0) > (ORDER.get(other) ?? 0);
 }
 
-/** Whether a task is to end, or to stay ended. */
+/** Returns whether the desired state requires the task to be stopped. */
 export function isUnwanted(desired: TaskState): boolean {
   return isPast(desired, "complete");
 }
 
-/** Whether a task has ended, for whatever reason. */
+/** Returns whether a state is terminal. */
 export function isFinal(state: TaskState): boolean {
   return isPast(state, "running");
 }
 
-/** The next step of a task: the desired state is a ceiling, the observed one only rises. Docker docs, swarm task states. */
+/**
+ * Returns a task's next step. As in Swarm, the observed state only advances, up to the desired
+ * state.
+ */
 export function nextStep(state: TaskState, desired: TaskState): Step {
   if (isFinal(state)) return { kind: "rest" };
   if (isUnwanted(desired)) return { kind: "work", work: "stop" };
-  // Begun work is brought to its end, even where it leads past the desired state.
+  // Finish a step that is in progress, even if it leads past the desired state.
   if (state === "preparing") return { kind: "work", work: "prepare" };
   if (state === "starting") return { kind: "work", work: "start" };
   if (state === "running") return { kind: "work", work: "await-end" };

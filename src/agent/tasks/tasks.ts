@@ -5,21 +5,21 @@ import { messageOf } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { type Assignments, type TaskRow, type TaskStatus, usedBy } from "../../model/index.ts";
 import { TaskController } from "./controller.ts";
-import { isPassing } from "./fault.ts";
+import { isTransient } from "./errors.ts";
 import { RECONCILE_INTERVAL_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
-import type { Driver, Registrations, RunnerPort, Work } from "./ports.ts";
+import type { Driver, Registrations, RunnerClient, TaskAssignment } from "./interfaces.ts";
 import type { Reporter } from "./reporter.ts";
 import { isFinal, isPast, isUnwanted } from "./steps.ts";
 
-export interface TasksOptions {
+export interface TaskManagerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly port: RunnerPort;
+  readonly port: RunnerClient;
   readonly registrations: Registrations;
   readonly reporter: Reporter;
   readonly drivers: readonly Driver[];
-  /** Which of them runs a task. */
-  driverOf(task: TaskRow): Driver;
+  /** Returns the driver that runs a task. */
+  getDriver(task: TaskRow): Driver;
 }
 
 interface Running {
@@ -27,30 +27,33 @@ interface Running {
   readonly ended: Promise<void>;
 }
 
-/** Runs what the servers give this node. When its scope closes, it lets go of the tasks, and they run on. */
-export class Tasks {
-  readonly #with: TasksOptions;
+/**
+ * Runs the tasks assigned to this node. When its scope closes, it detaches from the tasks and
+ * leaves them running.
+ */
+export class TaskManager {
+  readonly #options: TaskManagerOptions;
   readonly #scope: Scope;
   readonly #running = new Map<string, Running>();
-  /** Tasks whose records are gone and whose remains are being taken away. */
+  /** Tasks that are no longer assigned and are being cleaned up. */
   readonly #removing = new Map<string, TaskController>();
   #usedNetworks: ReadonlySet<string> = new Set();
   /** The reconciliation in progress, by driver: a hung driver must not hold up the others. */
   readonly #reconciling = new Map<Driver, Promise<void>>();
-  #told = false;
+  #hasAssignments = false;
   #ending = false;
 
-  constructor(scope: Scope, options: TasksOptions) {
-    this.#with = options;
+  constructor(scope: Scope, options: TaskManagerOptions) {
+    this.#options = options;
     this.#scope = scope;
-    scope.spawn("assignments", (signal) => this.#follow(signal));
+    scope.spawn("assignments", (signal) => this.#watchAssignments(signal));
     scope.spawn("task reconciliation", async (signal) => {
       while (!signal.aborted) {
         await pause(options.clock, RECONCILE_INTERVAL_MS, signal);
         this.reconcile();
       }
     });
-    scope.defer(() => this.#letGo());
+    scope.defer(() => this.#detachAll());
   }
 
   /**
@@ -62,16 +65,16 @@ export class Tasks {
     this.#ending = true;
     this.#usedNetworks = new Set();
     await Promise.all([...this.#running.keys()].map((id) => this.#remove(id)));
-    const results = await Promise.all(this.#with.drivers.map((driver) => this.#until("remove tasks", () => this.#reconcileDriver(driver))));
+    const results = await Promise.all(this.#options.drivers.map((driver) => this.#retry("remove tasks", () => this.#reconcileDriver(driver))));
     return results.every((isDone) => isDone);
   }
 
   /** Starts to bring each driver in line with the assignments, once those are known. */
   reconcile(): void {
-    if (!(this.#told || this.#ending) || this.#scope.closed) return;
+    if (!(this.#hasAssignments || this.#ending) || this.#scope.closed) return;
     const onError = (error: unknown): void => this.#logFailure("reconcile tasks", error);
     for (const { controller } of this.#running.values()) controller.checkDriver().catch(onError);
-    for (const driver of this.#with.drivers) {
+    for (const driver of this.#options.drivers) {
       if (this.#reconciling.has(driver)) continue;
       const done = this.#reconcileDriver(driver).catch(onError);
       this.#reconciling.set(
@@ -81,18 +84,18 @@ export class Tasks {
     }
   }
 
-  /** Whether none runs or is about to. Nobody knows before the servers have told what there is. */
+  /** Whether no task is running or starting. False until the first assignments have arrived. */
   get idle(): boolean {
-    return this.#told && [...this.#running.values()].every(({ controller }) => isFinal(controller.status.state));
+    return this.#hasAssignments && [...this.#running.values()].every(({ controller }) => isFinal(controller.status.state));
   }
 
-  /** Those that are here, running or not. */
+  /** Returns all tasks on this node, running or not. */
   all(): readonly TaskRow[] {
     return [...this.#running.values()].map(({ controller }) => controller.work.task);
   }
 
-  async #follow(signal: AbortSignal): Promise<void> {
-    const { port, logger, clock } = this.#with;
+  async #watchAssignments(signal: AbortSignal): Promise<void> {
+    const { port, logger, clock } = this.#options;
     let index = 0;
     for (let waitMs = RETRY_MIN_MS; !signal.aborted; ) {
       try {
@@ -102,63 +105,67 @@ export class Tasks {
         const delta = value.delta?.since === index ? value.delta : undefined;
         index = meta.index < index ? 0 : meta.index;
         if (value.node === undefined) {
-          // Nobody says that its tasks are not wanted: the node may be about to be taken in again.
+          // The servers do not know this node. Keep its tasks, since it may be about to be
+          // readmitted.
           await pause(clock, RETRY_MAX_MS, signal);
           continue;
         }
-        const isFirst = !this.#told;
-        this.#take(value, delta);
+        const isFirst = !this.#hasAssignments;
+        this.#applyAssignments(value, delta);
         if (isFirst) this.reconcile();
       } catch (error) {
         if (signal.aborted) return;
-        logger.debug("Cannot learn what to run yet", { error: messageOf(error) });
+        logger.debug("Failed to fetch task assignments; retrying", { error: messageOf(error) });
         await pause(clock, waitMs, signal);
         waitMs = Math.min(2 * waitMs, RETRY_MAX_MS);
       }
     }
   }
 
-  /** What is not in the list is not wanted here. `delta` says how it differs from the last one, where that is known. */
-  #take({ tasks, secrets, configs, networks }: Assignments, delta: Assignments["delta"]): void {
+  /**
+   * Applies new assignments and removes the tasks that they omit. `delta` holds the changes since
+   * the previous assignments, if known.
+   */
+  #applyAssignments({ tasks, secrets, configs, networks }: Assignments, delta: Assignments["delta"]): void {
     const assigned = { secrets, configs, networks };
     for (const task of delta?.tasks ?? tasks) {
       const known = this.#running.get(task.id);
-      if (known === undefined) this.#begin({ task, assigned });
+      if (known === undefined) this.#startTask({ task, assigned });
       else {
         known.controller.update({ task, assigned });
-        // A report may have been lost with the leader that took it.
-        if (isPast(known.controller.status.state, task.status.state) && !this.#with.reporter.owes(task.id))
-          this.#with.reporter.status(task.id, known.controller.status);
+        // Resend the status, since a report may have been lost in a leader change.
+        if (isPast(known.controller.status.state, task.status.state) && !this.#options.reporter.hasPending(task.id))
+          this.#options.reporter.status(task.id, known.controller.status);
       }
     }
-    for (const id of delta?.removed ?? this.#notAmong(tasks)) void this.#remove(id);
-    this.#told = true;
+    for (const id of delta?.removed ?? this.#listUnassigned(tasks)) void this.#remove(id);
+    this.#hasAssignments = true;
     if (delta === undefined || networks.length + this.#usedNetworks.size > 0) this.#usedNetworks = usedBy(tasks).networks;
     this.#keepNetworks();
   }
 
-  #notAmong(tasks: readonly TaskRow[]): readonly string[] {
+  #listUnassigned(tasks: readonly TaskRow[]): readonly string[] {
     const wanted = new Set(tasks.map(({ id }) => id));
     return [...this.#running.keys()].filter((id) => !wanted.has(id));
   }
 
   #keepNetworks(): void {
-    for (const driver of this.#with.drivers) {
+    for (const driver of this.#options.drivers) {
       driver.keepNetworks(this.#usedNetworks).catch((error: unknown) => {
         passBugs(error);
-        if (!isPassing(error)) this.#with.logger.warn("Cannot remove a network", { error: messageOf(error) });
+        if (!isTransient(error)) this.#options.logger.warn("Cannot remove a network", { error: messageOf(error) });
       });
     }
   }
 
-  #begin(work: Work): void {
+  #startTask(work: TaskAssignment): void {
     const { id } = work.task;
     if (this.#ending || this.#removing.has(id)) return;
-    const { clock, logger, registrations } = this.#with;
-    const driver = this.#with.driverOf(work.task);
-    const onStatus = (status: TaskStatus): void => this.#with.reporter.status(id, status);
+    const { clock, logger, registrations } = this.#options;
+    const driver = this.#options.getDriver(work.task);
+    const onStatus = (status: TaskStatus): void => this.#options.reporter.status(id, status);
     const waitForSlot = (signal: AbortSignal): Promise<void> => this.#waitForSlot(work.task, driver, signal);
-    const controller = new TaskController(work, { clock, logger, registrations, driver, onStatus, waitForSlot, isInherited: !this.#told });
+    const controller = new TaskController(work, { clock, logger, registrations, driver, onStatus, waitForSlot, isInherited: !this.#hasAssignments });
     const ended = controller.run().catch((error: unknown) => {
       passBugs(error);
       logger.error("Stopped watching a task", { task: id, error: messageOf(error) });
@@ -178,7 +185,7 @@ export class Tasks {
     const isOfRemovedService = ({ controller }: Running): boolean =>
       controller.work.task.serviceId !== task.serviceId && isUnwanted(controller.work.task.desiredState) && occupiesSlot(controller);
     while ([...this.#removing.values()].some(occupiesSlot) || [...this.#running.values()].some(isOfRemovedService)) {
-      await pause(this.#with.clock, RETRY_MIN_MS, signal);
+      await pause(this.#options.clock, RETRY_MIN_MS, signal);
       signal.throwIfAborted();
     }
   }
@@ -188,12 +195,12 @@ export class Tasks {
     if (running === undefined) return;
     this.#running.delete(id);
     this.#removing.set(id, running.controller);
-    running.controller.letGo();
+    running.controller.detach();
     await running.ended;
-    await this.#until(`remove task ${id}`, () => running.controller.remove());
-    this.#with.reporter.forget(id);
+    await this.#retry(`remove task ${id}`, () => running.controller.remove());
+    this.#options.reporter.forget(id);
     this.#removing.delete(id);
-    this.#keepNetworks(); // one that it was the last to use can go now
+    this.#keepNetworks(); // Remove any network that only this task used.
   }
 
   async #reconcileDriver(driver: Driver): Promise<void> {
@@ -204,14 +211,14 @@ export class Tasks {
 
   /** Removes leftover tasks, such as those of an earlier run of the agent, and their networks. */
   async #removeUnassigned(driver: Driver): Promise<void> {
-    const unassigned = (await driver.existing()).filter((id) => !this.#running.has(id) && !this.#removing.has(id));
-    for (const id of unassigned) this.#with.logger.info("Removing a task that is no longer assigned to this node", { task: id });
+    const unassigned = (await driver.listTaskIds()).filter((id) => !this.#running.has(id) && !this.#removing.has(id));
+    for (const id of unassigned) this.#options.logger.info("Removing a task that is no longer assigned to this node", { task: id });
     await Promise.all(unassigned.map((id) => driver.remove(id)));
     await driver.keepNetworks(this.#usedNetworks);
   }
 
   /** Retries until `run` succeeds, and returns `true`. Gives up if the agent stops or leaves. */
-  async #until(action: string, run: () => Promise<void>): Promise<boolean> {
+  async #retry(action: string, run: () => Promise<void>): Promise<boolean> {
     for (let waitMs = RETRY_MIN_MS; ; waitMs = Math.min(2 * waitMs, RETRY_MAX_MS)) {
       try {
         await run();
@@ -219,8 +226,8 @@ export class Tasks {
       } catch (error) {
         if (this.#scope.closed) return false;
         this.#logFailure(action, error);
-        if (this.#ending && (isPassing(error) || waitMs === RETRY_MAX_MS)) return false;
-        await pause(this.#with.clock, waitMs, this.#scope.signal);
+        if (this.#ending && (isTransient(error) || waitMs === RETRY_MAX_MS)) return false;
+        await pause(this.#options.clock, waitMs, this.#scope.signal);
       }
     }
   }
@@ -228,11 +235,11 @@ export class Tasks {
   #logFailure(action: string, error: unknown): void {
     passBugs(error);
     // The engine monitor logs an outage once.
-    this.#with.logger[isPassing(error) ? "debug" : "warn"](`Cannot ${action} yet`, { error: messageOf(error) });
+    this.#options.logger[isTransient(error) ? "debug" : "warn"](`Cannot ${action} yet`, { error: messageOf(error) });
   }
 
-  async #letGo(): Promise<void> {
-    for (const { controller } of this.#running.values()) controller.letGo();
+  async #detachAll(): Promise<void> {
+    for (const { controller } of this.#running.values()) controller.detach();
     await Promise.all([...this.#running.values()].map(({ ended }) => ended));
     await Promise.all(this.#reconciling.values());
   }

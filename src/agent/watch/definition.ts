@@ -1,12 +1,12 @@
 import { DurationError, durationToMs, parseDuration } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
-import { type Common, isConnect, nothingLeft, Parameters, takeCommon, takePlan, WatchFault, type WatchPlan } from "./core/index.ts";
+import { type CommonWatchParams, isConnectWatchType, rejectUnknownWatchParams, WatchParameters, parseCommonWatchParams, parseWatchPlan, WatchConfigError, type WatchPlan } from "./core/index.ts";
 import { WATCHES_MAX, WEB_HANDLER_TIMEOUT_MS } from "./limits.ts";
 
-/** What runs when something has changed. */
+/** The action to run when a watch fires. */
 export type Handler =
-  /** A program with its arguments, or a line for the shell. `timeoutMs` `undefined`: it may take as long as it likes. */
+  /** An argument list or a shell command. An undefined `timeoutMs` means no timeout. */
   | { readonly kind: "program"; readonly command: readonly string[] | string; readonly timeoutMs: number | undefined }
   | {
       readonly kind: "web";
@@ -17,124 +17,127 @@ export type Handler =
       readonly skipVerify: boolean;
     };
 
-/** A watch of an agent's configuration. */
+/** A watch from the agent configuration. */
 export interface AgentWatch {
-  /** The same for the same definition, whenever it is read. */
+  /** A stable ID derived from the definition. */
   readonly id: string;
   readonly plan: WatchPlan;
   readonly handler: Handler;
-  /** `fire_on_start`: the handler gets the first answer after every start, changed or not. */
+  /** Whether to run the handler after every start, even without a change (`fire_on_start`). */
   readonly fireAtStart: boolean;
-  /** It has the old field `handler`. */
-  readonly outdated: boolean;
+  /** Whether the definition uses the deprecated `handler` field. */
+  readonly usesDeprecatedHandler: boolean;
 }
 
-/** The watches of a configuration. Throws `config` with Consul's words for the first that is at fault. Consul docs, watches. */
+/**
+ * Parses the configured watches. Throws `config` with Consul's error message for the first invalid
+ * one.
+ */
 export function decodeWatches(definitions: readonly JsonObject[]): readonly AgentWatch[] {
-  if (definitions.length > WATCHES_MAX) throw new WatchFault(`There are ${definitions.length} watches; the maximum is ${WATCHES_MAX}`);
-  const times = new Map<string, number>();
+  if (definitions.length > WATCHES_MAX) throw new WatchConfigError(`There are ${definitions.length} watches; the maximum is ${WATCHES_MAX}`);
+  const counts = new Map<string, number>();
   return definitions.map((definition) => {
     const watch = decodeWatch(definition);
-    const before = times.get(watch.id) ?? 0;
-    times.set(watch.id, before + 1);
+    const before = counts.get(watch.id) ?? 0;
+    counts.set(watch.id, before + 1);
     return before === 0 ? watch : { ...watch, id: `${watch.id} ${before + 1}` };
   });
 }
 
 function decodeWatch(definition: JsonObject): AgentWatch {
   const { handler_type: type, type: watched } = definition;
-  if (type !== undefined && type !== "script" && type !== "http") throw new WatchFault(`Handler type '${shown(type)}' not recognized`);
-  if (typeof watched === "string" && isConnect(watched)) throw new WatchFault(`Watch type ${watched} is not allowed in agent config`);
-  const isProgram = (name: string): boolean => PROGRAM.includes(name);
-  const from = new Parameters({ handler_type: "script", ...pick(definition, (name) => !isProgram(name)) });
-  const { plan, web, fireAtStart } = parsed(from);
-  const program = programOf(new Parameters(pick(definition, isProgram)));
-  if (program !== undefined && web !== undefined) throw new WatchFault("Only one watch handler allowed");
+  if (type !== undefined && type !== "script" && type !== "http") throw new WatchConfigError(`Handler type '${formatValue(type)}' not recognized`);
+  if (typeof watched === "string" && isConnectWatchType(watched)) throw new WatchConfigError(`Watch type ${watched} is not allowed in agent config`);
+  const isProgram = (name: string): boolean => SCRIPT_FIELDS.includes(name);
+  const params = new WatchParameters({ handler_type: "script", ...pick(definition, (name) => !isProgram(name)) });
+  const { plan, web, fireAtStart } = parsePlanAndHttpHandler(params);
+  const program = parseScriptHandler(new WatchParameters(pick(definition, isProgram)));
+  if (program !== undefined && web !== undefined) throw new WatchConfigError("Only one watch handler allowed");
   const handler = program ?? web;
-  if (handler === undefined) throw new WatchFault("Must define a watch handler");
-  return { id: writeJson(sorted(definition)), plan, handler, fireAtStart, outdated: definition["handler"] !== undefined };
+  if (handler === undefined) throw new WatchConfigError("Must define a watch handler");
+  return { id: writeJson(sortKeys(definition)), plan, handler, fireAtStart, usesDeprecatedHandler: definition["handler"] !== undefined };
 }
 
-/** All but the program. */
-function parsed(from: Parameters): { readonly plan: WatchPlan; readonly web: Handler | undefined; readonly fireAtStart: boolean } {
+/** Parses everything except the script handler fields. */
+function parsePlanAndHttpHandler(params: WatchParameters): { readonly plan: WatchPlan; readonly web: Handler | undefined; readonly fireAtStart: boolean } {
   try {
-    const common: Common = takeCommon(from);
-    const web = from.text("handler_type") === "http" ? webHandler(from) : undefined;
-    const plan = takePlan(from, common);
-    const fireAtStart = from.flag("fire_on_start");
-    nothingLeft(from);
+    const common: CommonWatchParams = parseCommonWatchParams(params);
+    const web = params.text("handler_type") === "http" ? parseHttpHandler(params) : undefined;
+    const plan = parseWatchPlan(params, common);
+    const fireAtStart = params.flag("fire_on_start");
+    rejectUnknownWatchParams(params);
     return { plan, web, fireAtStart };
   } catch (error) {
-    if (!(error instanceof WatchFault)) throw error;
-    throw new WatchFault(`Failed to parse watch (${from.toString()}): ${error.message}`);
+    if (!(error instanceof WatchConfigError)) throw error;
+    throw new WatchConfigError(`Failed to parse watch (${params.toString()}): ${error.message}`);
   }
 }
 
-/** What says which program is the handler; looked at last, as in Consul. */
-const PROGRAM = ["handler", "args", "handler_timeout"];
+/** Fields that define a script handler. They are validated last, as in Consul. */
+const SCRIPT_FIELDS = ["handler", "args", "handler_timeout"];
 
-function programOf(from: Parameters): Handler | undefined {
-  const line = from.take("handler");
-  const args = from.take("args");
-  const timeoutMs = from.has("handler_timeout") ? duration(from.take("handler_timeout"), "handler_timeout") : undefined;
-  if (line !== undefined && typeof line !== "string") throw new WatchFault("Watch handler must be a string");
-  const words = args === undefined || isJsonArray(args) ? args : [args];
-  if (words !== undefined && !words.every((word) => typeof word === "string")) throw new WatchFault("Watch args must be a list of strings");
-  if (line !== undefined && words !== undefined) throw new WatchFault("Only one watch handler allowed");
-  const command = line ?? words;
+function parseScriptHandler(params: WatchParameters): Handler | undefined {
+  const line = params.take("handler");
+  const args = params.take("args");
+  const timeoutMs = params.has("handler_timeout") ? duration(params.take("handler_timeout"), "handler_timeout") : undefined;
+  if (line !== undefined && typeof line !== "string") throw new WatchConfigError("Watch handler must be a string");
+  const argv = args === undefined || isJsonArray(args) ? args : [args];
+  if (argv !== undefined && !argv.every((word) => typeof word === "string")) throw new WatchConfigError("Watch args must be a list of strings");
+  if (line !== undefined && argv !== undefined) throw new WatchConfigError("Only one watch handler allowed");
+  const command = line ?? argv;
   return command === undefined || command.length === 0 ? undefined : { kind: "program", command, timeoutMs };
 }
 
-function webHandler(from: Parameters): Handler {
-  if (!from.has("http_handler_config")) throw new WatchFault("Handler type 'http' requires 'http_handler_config' to be set");
+function parseHttpHandler(params: WatchParameters): Handler {
+  if (!params.has("http_handler_config")) throw new WatchConfigError("Handler type 'http' requires 'http_handler_config' to be set");
   try {
-    const raw = from.peek("http_handler_config");
+    const raw = params.peek("http_handler_config");
     const config = isJsonArray(raw) && raw.length === 1 ? raw[0] : raw;
-    if (!isJsonObject(config)) throw new WatchFault("expected a map");
-    const handler = webHandlerOf(config);
-    from.take("http_handler_config");
+    if (!isJsonObject(config)) throw new WatchConfigError("expected a map");
+    const handler = parseHttpHandlerConfig(config);
+    params.take("http_handler_config");
     return handler;
   } catch (error) {
-    if (!(error instanceof WatchFault)) throw error;
-    throw new WatchFault(`Failed to parse 'http_handler_config': ${error.message}`);
+    if (!(error instanceof WatchConfigError)) throw error;
+    throw new WatchConfigError(`Failed to parse 'http_handler_config': ${error.message}`);
   }
 }
 
-function webHandlerOf(config: JsonObject): Handler {
-  const fields = new Parameters(config);
+function parseHttpHandlerConfig(config: JsonObject): Handler {
+  const fields = new WatchParameters(config);
   const url = fields.text("path");
-  if (url === "") throw new WatchFault("Requires 'path' to be set");
+  if (url === "") throw new WatchConfigError("Requires 'path' to be set");
   const timeout = fields.take("timeout");
   return {
     kind: "web",
     url,
     method: fields.text("method") || "POST",
-    headers: headersOf(fields.take("header")),
+    headers: parseHeaders(fields.take("header")),
     timeoutMs: timeout === undefined ? WEB_HANDLER_TIMEOUT_MS : duration(timeout, "timeout"),
     skipVerify: fields.flag("tls_skip_verify"),
   };
 }
 
-function headersOf(value: JsonValue | undefined): readonly (readonly [string, string])[] {
+function parseHeaders(value: JsonValue | undefined): readonly (readonly [string, string])[] {
   if (value === undefined) return [];
   const map = isJsonArray(value) && value.length === 1 ? value[0] : value;
-  if (!isJsonObject(map)) throw new WatchFault("Expecting header to be a map of lists of strings");
+  if (!isJsonObject(map)) throw new WatchConfigError("Expecting header to be a map of lists of strings");
   return Object.entries(map).flatMap(([name, values]) => {
     const list = isJsonArray(values) ? values : [values ?? null];
-    if (!list.every((each) => typeof each === "string")) throw new WatchFault("Expecting header to be a map of lists of strings");
+    if (!list.every((each) => typeof each === "string")) throw new WatchConfigError("Expecting header to be a map of lists of strings");
     return list.map((each) => [name, each] as const);
   });
 }
 
 function duration(value: JsonValue | undefined, name: string): number {
   try {
-    if (typeof value !== "string") throw new WatchFault(`Expecting ${name} to be a string`);
+    if (typeof value !== "string") throw new WatchConfigError(`Expecting ${name} to be a string`);
     const ms = durationToMs(parseDuration(value));
-    if (ms <= 0) throw new WatchFault(`Failed to parse ${name}: ${JSON.stringify(value)} must be longer than 0`);
+    if (ms <= 0) throw new WatchConfigError(`Failed to parse ${name}: ${JSON.stringify(value)} must be longer than 0`);
     return ms;
   } catch (error) {
     if (!(error instanceof DurationError)) throw error;
-    throw new WatchFault(`Failed to parse ${name}: time: invalid duration ${JSON.stringify(value)}`);
+    throw new WatchConfigError(`Failed to parse ${name}: time: invalid duration ${JSON.stringify(value)}`);
   }
 }
 
@@ -142,21 +145,21 @@ function pick(definition: JsonObject, wanted: (name: string) => boolean): JsonOb
   return Object.fromEntries(Object.entries(definition).filter(([name]) => wanted(name)));
 }
 
-function shown(value: JsonValue): string {
+function formatValue(value: JsonValue): string {
   return typeof value === "string" ? value : writeJson(value);
 }
 
-function sorted(value: JsonValue): JsonValue {
-  if (isJsonArray(value)) return value.map(sorted);
+function sortKeys(value: JsonValue): JsonValue {
+  if (isJsonArray(value)) return value.map(sortKeys);
   if (!isJsonObject(value)) return value;
   return Object.fromEntries(
     Object.entries(value)
       .sort(([a], [b]) => (a < b ? -1 : 1))
-      .map(([key, each]) => [key, each === undefined ? undefined : sorted(each)]),
+      .map(([key, each]) => [key, each === undefined ? undefined : sortKeys(each)]),
   );
 }
 
-/** Throws `config` where watches could ask nobody. */
-export function checkReachable(watches: readonly AgentWatch[], httpAddresses: readonly string[]): void {
+/** Throws `config` if there are watches but no HTTP endpoint for them to query. */
+export function checkWatchEndpoint(watches: readonly AgentWatch[], httpAddresses: readonly string[]): void {
   if (watches.length > 0 && httpAddresses.length === 0) throw new KvorumError("config", "watch plans require an HTTP or HTTPS endpoint");
 }

@@ -5,16 +5,16 @@ import { HANDLER_OUTPUT_BYTES } from "./limits.ts";
 import type { Change } from "./run.ts";
 
 export interface HandlerDependencies {
-  /** Missing where the platform has none: such handlers fail, and say so. */
+  /** Undefined if the platform lacks the capability, in which case such handlers log an error. */
   readonly processes: Processes | undefined;
   readonly web: WebClient | undefined;
   readonly logger: Logger;
 }
 
-/** Runs a handler to its end. What goes wrong with it is told in the log and to nobody else: a change is handed over once. Consul docs, watches: handlers. */
+/** Runs a handler to completion. Failures are logged and not retried. */
 export async function runHandler(handler: Handler, change: Change, dependencies: HandlerDependencies, signal: AbortSignal): Promise<void> {
   const body = Buffer.from(`${change.text}\n`);
-  if (handler.kind === "web") return call(handler, { index: change.index, body, signal }, dependencies);
+  if (handler.kind === "web") return callHttpHandler(handler, { index: change.index, body, signal }, dependencies);
   return runProgram(handler, { index: change.index, body, signal }, dependencies);
 }
 
@@ -35,22 +35,22 @@ async function runProgram(
       keepBytes: HANDLER_OUTPUT_BYTES,
       signal,
     });
-    if (timedOut) failed("it took too long and was killed");
-    else if (exitCode !== 0 && !signal.aborted) failed(exitCode === undefined ? "a signal ended it" : `exit status ${exitCode}`);
-    logger.debug("Watch handler output", { watch_handler: name, output: outputOf(output) });
+    if (timedOut) failed("it timed out and was killed");
+    else if (exitCode !== 0 && !signal.aborted) failed(exitCode === undefined ? "it was terminated by a signal" : `exit status ${exitCode}`);
+    logger.debug("Watch handler output", { watch_handler: name, output: formatOutput(output) });
   } catch (error) {
     failed(messageOf(error));
   }
 }
 
-async function call(
+async function callHttpHandler(
   { url, method, headers, timeoutMs, skipVerify }: Handler & { readonly kind: "web" },
   { index, body, signal }: { readonly index: string; readonly body: Buffer; readonly signal: AbortSignal },
   { web, logger }: HandlerDependencies,
 ): Promise<void> {
-  if (web === undefined) return logger.error("Failed to invoke http watch handler", { watch: url, error: "this agent cannot ask by HTTP" });
+  if (web === undefined) return logger.error("Failed to invoke http watch handler", { watch: url, error: "this agent cannot make HTTP requests" });
   try {
-    const answer = await web.ask({
+    const response = await web.ask({
       method,
       url,
       headers: [
@@ -67,16 +67,16 @@ async function call(
       keepBytes: HANDLER_OUTPUT_BYTES,
       signal,
     });
-    const fields = { watch: url, status: answer.status, output: outputOf(answer.body) };
-    if (answer.status >= 200 && answer.status < 300) logger.trace("HTTP watch handler succeeded", fields);
+    const fields = { watch: url, status: response.status, output: formatOutput(response.body) };
+    if (response.status >= 200 && response.status < 300) logger.trace("HTTP watch handler succeeded", fields);
     else logger.error("HTTP watch handler failed with output", fields);
   } catch (error) {
     if (!signal.aborted) logger.error("Failed to invoke http watch handler", { watch: url, error: messageOf(error) });
   }
 }
 
-/** The end of an output, and how much of it that is. */
-function outputOf({ kept, totalBytes }: KeptOutput): string {
+/** Formats the captured end of the output, noting any truncation. */
+function formatOutput({ kept, totalBytes }: KeptOutput): string {
   const text = kept.toString("utf8");
   return totalBytes > kept.length ? `Captured ${kept.length} of ${totalBytes} bytes\n...\n${text}` : text;
 }

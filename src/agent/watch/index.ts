@@ -1,4 +1,4 @@
-export { isConnect, nothingLeft, Parameters, takeCommon, takePlan, WatchCore, type WatchEvent, WatchFault, type WatchPlan } from "./core/index.ts";
-export { type AgentWatch, checkReachable, decodeWatches } from "./definition.ts";
-export { type Change, runWatch, type WatchPorts } from "./run.ts";
-export { type Asker, Watches } from "./watches.ts";
+export { isConnectWatchType, rejectUnknownWatchParams, WatchParameters, parseCommonWatchParams, parseWatchPlan, WatchCore, type WatchEvent, WatchConfigError, type WatchPlan } from "./core/index.ts";
+export { type AgentWatch, checkWatchEndpoint, decodeWatches } from "./definition.ts";
+export { type Change, runWatch, type WatchDeps } from "./run.ts";
+export { type WatchClient, Watches } from "./watches.ts";

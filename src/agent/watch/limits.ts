@@ -1,10 +1,16 @@
-/** Watches of one agent: each holds a blocking query at its own HTTP API. */
+/** Maximum watches per agent. Each holds a blocking query on the agent's HTTP API. */
 export const WATCHES_MAX = 1_024;
-/** Handlers of one agent at work at once; further ones wait their turn. They share the machine with the agent. */
-export const HANDLERS_AT_ONCE = 32;
-/** A handler that takes longer waits for something, and no longer holds up those of other watches. */
-export const HANDLER_PATIENCE_MS = 1_000;
-/** How much of a handler's output is logged: the end of it. Consul's number. */
+/**
+ * Maximum concurrent handlers, since they share the machine with the agent. Further ones are
+ * queued.
+ */
+export const MAX_CONCURRENT_HANDLERS = 32;
+/**
+ * A handler that runs longer is assumed to be blocked and stops counting toward the concurrency
+ * limit.
+ */
+export const HANDLER_SLOT_TIMEOUT_MS = 1_000;
+/** Number of trailing bytes of handler output to log. Matches Consul. */
 export const HANDLER_OUTPUT_BYTES = 4 * 1024;
-/** What an HTTP handler may take that says nothing about it. Consul's number. */
+/** Default timeout of an HTTP handler. Matches Consul. */
 export const WEB_HANDLER_TIMEOUT_MS = 10_000;

@@ -1,31 +1,34 @@
 import { unreachable } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
-import type { Question, Seen, WatchCore, WatchEffect, WatchEvent } from "./core/index.ts";
+import type { Question, WatchCheckpoint, WatchCore, WatchEffect, WatchEvent } from "./core/index.ts";
 
-/** What a handler gets: the answer, as a value and as compact JSON, and its index. */
+/** The input to a handler: the result as a value and as compact JSON, with its index. */
 export interface Change {
   readonly index: string;
   readonly value: JsonValue;
   readonly text: string;
 }
 
-/** What a watch needs of the world. */
-export interface WatchPorts {
-  /** Asks an agent. Rejects with `KvorumError`. `index` `undefined`: do not wait. */
+/** The I/O that a watch depends on. */
+export interface WatchDeps {
+  /** Queries the agent, without blocking if `index` is `undefined`. Rejects with `KvorumError`. */
   ask(question: Question, options: { readonly index: string | undefined; readonly signal: AbortSignal }): Promise<{ value: JsonValue; index: string }>;
-  /** Hands a change over and waits for its end. False: the watch is to end. */
+  /** Runs the handler and waits for it. Returns false to stop the watch. */
   handle(change: Change, signal: AbortSignal): Promise<boolean>;
-  remember(seen: Seen): Promise<void>;
-  /** Resolves after so long, or when the signal is given. */
+  remember(seen: WatchCheckpoint): Promise<void>;
+  /** Resolves after `ms` or when the signal aborts. */
   pause(ms: number, signal: AbortSignal): Promise<void>;
-  /** Tells that a question failed, and when it will be asked again. */
-  failed(error: KvorumError, againInMs: number): void;
+  /** Reports a failed query and the delay before the retry. */
+  failed(error: KvorumError, retryInMs: number): void;
 }
 
-/** Drives a watch until its signal is given or its handler ends it. Rejects with what is no `KvorumError` alone. */
-export async function runWatch(core: WatchCore, question: Question, ports: WatchPorts, signal: AbortSignal): Promise<void> {
-  let fault: KvorumError | undefined;
+/**
+ * Runs a watch until the signal aborts or the handler stops it. Retries on `KvorumError` and
+ * rejects on any other error.
+ */
+export async function runWatch(core: WatchCore, question: Question, ports: WatchDeps, signal: AbortSignal): Promise<void> {
+  let lastError: KvorumError | undefined;
   const perform = async (effect: WatchEffect): Promise<WatchEvent | undefined | "end"> => {
     switch (effect.kind) {
       case "ask":
@@ -33,17 +36,17 @@ export async function runWatch(core: WatchCore, question: Question, ports: Watch
           return { kind: "answered", ...(await ports.ask(question, { index: effect.index, signal })) };
         } catch (error) {
           if (!(error instanceof KvorumError)) throw error;
-          fault = error;
+          lastError = error;
           return { kind: "failed" };
         }
       case "handle":
-        // what was cut short was not handled: it comes again
+        // An aborted run does not count as handled, so the change is delivered again.
         return (await ports.handle(effect, signal)) && !signal.aborted ? { kind: "handled" } : "end";
       case "remember":
         await ports.remember(effect.seen);
         return undefined;
       case "wait":
-        if (effect.failed && fault !== undefined && !signal.aborted) ports.failed(fault, effect.ms);
+        if (effect.failed && lastError !== undefined && !signal.aborted) ports.failed(lastError, effect.ms);
         await ports.pause(effect.ms, signal);
         return { kind: "waited" };
       default:

@@ -5,19 +5,19 @@ import { Slots } from "../../lib/util/slots.ts";
 import { WatchCore } from "./core/index.ts";
 import type { AgentWatch } from "./definition.ts";
 import { runHandler } from "./handlers.ts";
-import { HANDLER_PATIENCE_MS, HANDLERS_AT_ONCE } from "./limits.ts";
-import { digestOf, Memory } from "./memory.ts";
-import { runWatch, type WatchPorts } from "./run.ts";
+import { HANDLER_SLOT_TIMEOUT_MS, MAX_CONCURRENT_HANDLERS } from "./limits.ts";
+import { computeWatchDigest, WatchCheckpointStore } from "./checkpoint-store.ts";
+import { runWatch, type WatchDeps } from "./run.ts";
 
-/** A way to ask the agent with one token. */
-export interface Asker extends Disposable {
-  readonly ask: WatchPorts["ask"];
+/** A client that queries the agent with a fixed token. */
+export interface WatchClient extends Disposable {
+  readonly ask: WatchDeps["ask"];
 }
 
 export interface WatchesOptions {
-  /** Opens a way to ask this agent. Empty token: none. */
-  readonly askerWith: (token: string) => Asker;
-  /** The data directory; empty: nothing is kept. */
+  /** Creates a client for this agent. The token may be empty. */
+  readonly createClient: (token: string) => WatchClient;
+  /** The data directory, or empty to disable persistence. */
   readonly folder: string;
   readonly platform: { readonly clock: Clock; readonly files: Files; readonly processes?: Processes; readonly web?: WebClient };
   readonly logger: Logger;
@@ -28,32 +28,35 @@ interface Running {
   readonly ended: Promise<void>;
 }
 
-/** The watches of an agent's configuration, while the agent runs. Disposing ends them, and their handlers with them. */
+/** Runs the watches in the agent configuration. Disposal stops them and their handlers. */
 export class Watches implements AsyncDisposable {
-  readonly #with: WatchesOptions;
-  readonly #memory: Memory;
+  readonly #options: WatchesOptions;
+  readonly #checkpoints: WatchCheckpointStore;
   readonly #running = new Map<string, Running>();
   readonly #slots: Slots;
   #closed = false;
 
-  private constructor(options: WatchesOptions, memory: Memory) {
-    this.#with = options;
-    this.#memory = memory;
-    this.#slots = new Slots({ count: HANDLERS_AT_ONCE, patienceMs: HANDLER_PATIENCE_MS, clock: options.platform.clock });
+  private constructor(options: WatchesOptions, checkpoints: WatchCheckpointStore) {
+    this.#options = options;
+    this.#checkpoints = checkpoints;
+    this.#slots = new Slots({ count: MAX_CONCURRENT_HANDLERS, patienceMs: HANDLER_SLOT_TIMEOUT_MS, clock: options.platform.clock });
   }
 
   static async open(options: WatchesOptions): Promise<Watches> {
     const { folder, platform, logger } = options;
-    return new Watches(options, await Memory.open({ folder, files: platform.files, logger }));
+    return new Watches(options, await WatchCheckpointStore.open({ folder, files: platform.files, logger }));
   }
 
-  /** Takes these in place of those before. What is in both runs on undisturbed, a handler at work included. To be called once at a time. */
+  /**
+   * Replaces the set of watches. Unchanged watches and their running handlers are not interrupted.
+   * Must not be called concurrently.
+   */
   async configure(watches: readonly AgentWatch[]): Promise<void> {
-    const wanted = new Map(watches.map((watch) => [watch.id, watch]));
-    const gone = [...this.#running.keys()].filter((id) => !wanted.has(id));
-    await Promise.all(gone.map((id) => this.#stop(id)));
-    await this.#memory.keepOnly([...wanted.keys()]);
-    if (this.#closed) return; // a reload may still be under way when the agent stops
+    const desired = new Map(watches.map((watch) => [watch.id, watch]));
+    const removed = [...this.#running.keys()].filter((id) => !desired.has(id));
+    await Promise.all(removed.map((id) => this.#stop(id)));
+    await this.#checkpoints.keepOnly([...desired.keys()]);
+    if (this.#closed) return; // the agent may stop during a reload
     for (const watch of watches) if (!this.#running.has(watch.id)) this.#start(watch);
   }
 
@@ -67,8 +70,8 @@ export class Watches implements AsyncDisposable {
   }
 
   #start(watch: AgentWatch): void {
-    const { logger } = this.#with;
-    if (watch.outdated) logger.warn("The field 'handler' of a watch is outdated: 'args' has taken its place", { type: watch.plan.type });
+    const { logger } = this.#options;
+    if (watch.usesDeprecatedHandler) logger.warn("The 'handler' field of a watch is deprecated; use 'args' instead", { type: watch.plan.type });
     const stop = new AbortController();
     const ended = this.#run(watch, stop.signal).catch((error: unknown) => {
       passBugs(error);
@@ -85,20 +88,20 @@ export class Watches implements AsyncDisposable {
   }
 
   async #run({ id, plan, handler, fireAtStart }: AgentWatch, signal: AbortSignal): Promise<void> {
-    const { askerWith, platform, logger } = this.#with;
-    using asker = askerWith(plan.token);
+    const { createClient: askerWith, platform, logger } = this.#options;
+    using client = askerWith(plan.token);
     const dependencies = { processes: platform.processes, web: platform.web, logger };
-    const core = new WatchCore({ plan, digest: digestOf, seen: this.#memory.seen(id), fireAtStart });
+    const core = new WatchCore({ plan, digest: computeWatchDigest, seen: this.#checkpoints.seen(id), fireAtStart });
     const inSlot = this.#slots.owner();
-    const ports: WatchPorts = {
-      ask: asker.ask,
+    const ports: WatchDeps = {
+      ask: client.ask,
       handle: async (change) => {
         await inSlot(async () => (signal.aborted ? undefined : runHandler(handler, change, dependencies, signal)));
         return true;
       },
-      remember: (seen) => this.#memory.remember(id, seen),
+      remember: (seen) => this.#checkpoints.save(id, seen),
       pause: (ms) => pause(platform.clock, ms, signal),
-      failed: (error, againInMs) => logger.error("Watch errored", { type: plan.type, error: error.message, retry: `${againInMs / 1000}s` }),
+      failed: (error, retryInMs) => logger.error("Watch errored", { type: plan.type, error: error.message, retry: `${retryInMs / 1000}s` }),
     };
     await runWatch(core, plan.question, ports, signal);
   }

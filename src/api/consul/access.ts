@@ -1,7 +1,7 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { promised, type Soon } from "../../lib/util/later.ts";
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
-import { ALLOW_ALL, authorizerOf } from "../../model/acl/index.ts";
+import { ALLOW_ALL, createAuthorizer } from "../../model/acl/index.ts";
 import { authorizeCaller, isAdministrator, type Privilege } from "../callers/index.ts";
 import type { Answer } from "./answer.ts";
 import type { Call } from "./call.ts";
@@ -27,7 +27,7 @@ export function handle(route: Route, call: Call, context: RouteContext): Soon<An
   return privilege === undefined ? handleWithAcls(route, call, context) : handlePrivileged(route, call, context, privilege);
 }
 
-const WITHOUT_HOST_RULE = authorizerOf([{ named: [], whole: { host: "deny" } }], "allow");
+const WITHOUT_HOST_RULE = createAuthorizer([{ named: [], whole: { host: "deny" } }], "allow");
 
 async function handlePrivileged(route: Route, call: Call, context: RouteContext, privilege: Privilege): Promise<Answer> {
   const { callers, agent, config } = context;

@@ -12,7 +12,7 @@ export function guardedAgent(agent: AgentPort, may: Authorizer, nodeName: string
       return agent.metrics;
     },
     get profiler() {
-      need(may, may.allowsWhole("operator", "read"));
+      need(may, may.allowsGlobal("operator", "read"));
       return agent.profiler;
     },
     events: guardedEvents(agent.events, may),
@@ -28,11 +28,11 @@ export function guardedAgent(agent: AgentPort, may: Authorizer, nodeName: string
       return agent.join(addresses, options);
     },
     async forceLeave(name, options) {
-      need(may, may.allowsWhole("operator", "write"));
+      need(may, may.allowsGlobal("operator", "write"));
       return agent.forceLeave(name, options);
     },
     async host() {
-      need(may, may.allowsWhole("operator", "read"));
+      need(may, may.allowsGlobal("operator", "read"));
       return agent.host();
     },
     async reload() {
@@ -59,7 +59,7 @@ function guardedLocal(local: LocalPort, may: Authorizer, nodeName: string): Loca
   const onService = (name: string): void => need(may, may.allows("service", name, "write"), `Missing service:write on ${name}`);
   const onNode = (): void => need(may, may.allows("node", nodeName, "write"), `Missing node:write on ${nodeName}`);
   const onPrograms = (checks: readonly CheckDefinition[]): void => {
-    if (checks.some(({ args }) => args.length > 0)) need(may, may.allowsWhole("host", "write"), "Missing host:write for a check that runs a program");
+    if (checks.some(({ args }) => args.length > 0)) need(may, may.allowsGlobal("host", "write"), "Missing host:write for a check that runs a program");
   };
   const nameOf = (id: string): string | undefined => local.service(id)?.service.service;
   const onCheck = ({ serviceId }: Pick<LocalCheck, "serviceId">): void => {
@@ -139,5 +139,5 @@ function checksOf({ checks, connect }: ServiceDefinition): readonly CheckDefinit
 
 /** Throws `permission-denied` with Consul's text. `allowed`: what `may` has just said. */
 export function need(may: Authorizer, allowed: boolean, missing = ""): void {
-  if (!allowed) throw new KvorumError("permission-denied", missing === "" ? "Permission denied" : `Permission denied: ${missing}`, { detail: may.lastRefusal });
+  if (!allowed) throw new KvorumError("permission-denied", missing === "" ? "Permission denied" : `Permission denied: ${missing}`, { detail: may.lastDenial });
 }

@@ -1,31 +1,34 @@
 import { type CatalogNode, nodeAddresses, type OfferedAddresses, reachedPort, type ServiceInstance, serviceAddresses } from "../../model/index.ts";
 import { TYPE } from "./codes.ts";
-import type { DnsPlace } from "./settings.ts";
+import type { DnsIdentity } from "./settings.ts";
 
-/** The address of a node for a question of this type: an IP, a name, or empty when it has none. */
-export function nodeAddress(node: CatalogNode, type: number, datacenter: string, place: DnsPlace): string {
-  return chosen(type, nodeAddresses(node, isFar(datacenter, place)));
+/**
+ * Returns a node's address for the query type: an IP address, a host name, or empty if it has none.
+ */
+export function nodeAddress(node: CatalogNode, type: number, datacenter: string, identity: DnsIdentity): string {
+  return selectAddress(type, nodeAddresses(node, usesWanAddress(datacenter, identity)));
 }
 
-/** The same of a service; empty too when it has no address of its own. */
-export function serviceAddress(service: ServiceInstance, type: number, datacenter: string, place: DnsPlace): string {
-  return chosen(type, serviceAddresses(service, isFar(datacenter, place)));
+/** Returns a service's address for the query type, or empty if it has no address of its own. */
+export function serviceAddress(service: ServiceInstance, type: number, datacenter: string, identity: DnsIdentity): string {
+  return selectAddress(type, serviceAddresses(service, usesWanAddress(datacenter, identity)));
 }
 
-/** The port that goes with it. */
-export function servicePort(service: ServiceInstance, datacenter: string, place: DnsPlace): number {
-  return reachedPort(service, isFar(datacenter, place));
+/** Returns the port that corresponds to the service's address. */
+export function servicePort(service: ServiceInstance, datacenter: string, identity: DnsIdentity): number {
+  return reachedPort(service, usesWanAddress(datacenter, identity));
 }
 
-function isFar(datacenter: string, place: DnsPlace): boolean {
-  return place.translateWanAddrs && datacenter !== place.datacenter;
+function usesWanAddress(datacenter: string, identity: DnsIdentity): boolean {
+  return identity.translateWanAddrs && datacenter !== identity.datacenter;
 }
 
 /**
- * A goes to what is tagged IPv4, AAAA to IPv6, any other question to IPv6 before IPv4, as in Consul; else the usual address, whatever its family: one that
- * does not suit the question is no answer, and the node's own does not stand in for a service's.
+ * Selects an address as Consul does: tagged IPv4 for A, tagged IPv6 for AAAA, and IPv6 before IPv4
+ * for other types. Falls back to the default address regardless of family. If that family does not
+ * match the query, there is no answer; the node's address is not substituted for the service's.
  */
-function chosen(type: number, { usual, v4, v6 }: OfferedAddresses): string {
+function selectAddress(type: number, { usual, v4, v6 }: OfferedAddresses): string {
   if (type !== TYPE.A && v6 !== "") return v6;
   if (type !== TYPE.AAAA && v4 !== "") return v4;
   return usual;

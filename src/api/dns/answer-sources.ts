@@ -1,25 +1,26 @@
 /**
- * What an answer was made of: whether it may be given again, and what tells that it may not any more.
- * Only what was read from this process's own state can be watched; an answer with anything else in it is made anew each time.
+ * Tracks the data that a response depends on, to decide whether it is cacheable and when to
+ * invalidate it. Only local state can be watched, so a response that uses any other data is never
+ * cached.
  */
 export class AnswerSources {
   #watches: ((changed: () => void) => Disposable)[] | undefined = [];
 
-  /** Something was read that can be watched. To be armed in the same turn. */
+  /** Records a watchable dependency. `arm` must be called in the same event-loop tick. */
   reads(watch: (changed: () => void) => Disposable): void {
     this.#watches?.push(watch);
   }
 
-  /** Something was read that cannot be watched. */
-  leaves(): void {
+  /** Marks the response as uncacheable because it uses data that cannot be watched. */
+  markUncacheable(): void {
     this.#watches = undefined;
   }
 
-  get keepable(): boolean {
+  get cacheable(): boolean {
     return this.#watches !== undefined;
   }
 
-  /** Calls `changed` once, when any of it has changed. */
+  /** Calls `changed` once, when any dependency changes. */
   arm(changed: () => void): Disposable {
     const armed = (this.#watches ?? []).map((watch) => watch(changed));
     return {

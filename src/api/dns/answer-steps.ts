@@ -1,34 +1,37 @@
 import type { Lookup, LookupResult } from "./lookups.ts";
 import type { DnsRecord } from "./records.ts";
-import type { DnsPlace, DnsSettings } from "./settings.ts";
+import type { DnsIdentity, DnsSettings } from "./settings.ts";
 
-/** An answer in the making: it asks for what it needs to know, one thing after another, and is given it at once or later. */
+/**
+ * A generator that builds a response. It yields lookups one at a time and is resumed with each
+ * result, synchronously or asynchronously.
+ */
 export type AnswerSteps<T> = Generator<Lookup, T, LookupResult>;
 
-/** What an answer is made with besides the question. */
+/** Inputs, other than the question, that are needed to build a response. */
 export interface AnswerContext {
-  readonly place: DnsPlace;
+  readonly identity: DnsIdentity;
   readonly settings: DnsSettings;
   readonly transport: "udp" | "tcp";
   /** IP address of the client. */
   readonly clientIp: string;
-  /** Seconds since 1970, for the serial number. */
+  /** Unix time in seconds, used as the SOA serial number. */
   readonly nowS: number;
-  /** A whole number from 0 to `below` - 1, evenly. */
-  readonly chance: (below: number) => number;
+  /** Returns a uniformly random integer in [0, below). */
+  readonly randomInt: (below: number) => number;
 }
 
-/** The same while a name is answered: how an alias is followed from here. */
-export interface Answering extends AnswerContext {
-  /** Records of a name that another one stands for: within the domain by an answer of its own, else from the recursors. */
+/** An `AnswerContext` that can also follow CNAMEs. */
+export interface ResolveContext extends AnswerContext {
+  /** Resolves a CNAME target: locally if it is in our domain, otherwise through the recursors. */
   readonly follow: (name: string) => AnswerSteps<readonly DnsRecord[]>;
 }
 
-/** The list in another order, each as likely as any. */
-export function shuffled<T>(list: readonly T[], chance: AnswerContext["chance"]): readonly T[] {
+/** Returns a uniformly shuffled copy of the list. */
+export function shuffled<T>(list: readonly T[], randomInt: AnswerContext["randomInt"]): readonly T[] {
   const copy = [...list];
   for (let at = copy.length - 1; at > 0; at--) {
-    const other = chance(at + 1);
+    const other = randomInt(at + 1);
     [copy[at], copy[other]] = [copy[other] as T, copy[at] as T];
   }
   return copy;

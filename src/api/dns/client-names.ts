@@ -1,25 +1,34 @@
 import type { AnswerContext } from "./answer-steps.ts";
 import { TYPE } from "./codes.ts";
-import { cut } from "./cut.ts";
+import { truncateReply } from "./truncate.ts";
 import type { Question } from "./question.ts";
 import { addressRecord } from "./records.ts";
 import { ednsReply, emptyReply, type Reply } from "./reply.ts";
 
-/** Names that have a meaning for some clients alone, such as those of services for containers. They come before all others. */
+/**
+ * Names that resolve only for certain clients, such as service names for containers. They take
+ * precedence over all other names.
+ */
 export interface ClientNames {
-  /** Addresses of a name for the client at `ip`; `undefined`: it has no such name. */
+  /**
+   * Returns the name's addresses for the client at `ip`, or `undefined` if the name does not exist
+   * for it.
+   */
   find(name: string, ip: string): readonly string[] | undefined;
 }
 
-/** The answer with these addresses, in an order of chance. Nobody keeps it: tasks come and go. Nor has anybody authority for it, as in Docker. */
-export function clientReply(question: Question, addresses: readonly string[], how: AnswerContext): Reply {
+/**
+ * Builds a response with the addresses in random order. The TTL is 0 because tasks are short-lived.
+ * As in Docker, the response is not authoritative.
+ */
+export function buildClientReply(question: Question, addresses: readonly string[], context: AnswerContext): Reply {
   const reply = emptyReply(question);
   const records = addresses.flatMap((address) => addressRecord(question.name, address, 0) ?? []);
   const answers = records.filter(({ type }) => question.type === type || question.type === TYPE.ANY);
-  for (let left = answers.length; left > 1; left--) answers.push(...answers.splice(how.chance(left), 1));
+  for (let left = answers.length; left > 1; left--) answers.push(...answers.splice(context.randomInt(left), 1));
   reply.answers = answers;
-  reply.recursionAvailable = how.settings.recursors.length > 0;
-  cut(reply, question, how);
+  reply.recursionAvailable = context.settings.recursors.length > 0;
+  truncateReply(reply, question, context);
   reply.edns = ednsReply(question, reply);
   return reply;
 }

@@ -1,45 +1,53 @@
 import { unreachable } from "../../lib/util/assert.ts";
 import { CLASS_IN, TYPE } from "./codes.ts";
 import { POINTER_MAX_OFFSET, TCP_MAX_BYTES } from "./limits.ts";
-import { NamePlaces } from "./name-places.ts";
+import { CompressionTable } from "./compression-table.ts";
 import type { Head } from "./question.ts";
 import type { DnsRecord } from "./records.ts";
 import { OPT_BYTES, type Reply } from "./reply.ts";
 import { isPlainName, wireName } from "./wire-names.ts";
 
 const HEADER_BYTES = 12;
-/** Room for the longest message, and for the record with which it becomes too long. */
+/** Large enough for a maximum-size message plus the record that overflows it. */
 const scratch = Buffer.alloc(2 * (TCP_MAX_BYTES + 1));
 
-export interface Encoded {
+export interface EncodedReply {
   readonly message: Buffer;
-  /** Where in it serial numbers stand, which are the time. */
+  /** Offsets of the SOA serial numbers, which hold the current time. */
   readonly serials: readonly number[];
 }
 
-/** The message; `undefined` when it would be longer than any may be. Records with names that cannot be written are left out. */
+/**
+ * Encodes a reply, omitting records with invalid names. Returns `undefined` if it exceeds the
+ * maximum message size.
+ */
 export function encodeReply(reply: Reply, compress: boolean): Buffer | undefined {
-  return encodeTimed(reply, compress)?.message;
+  return encodeCacheableReply(reply, compress)?.message;
 }
 
-/** The same for a message that is given again later. */
-export function encodeTimed(reply: Reply, compress: boolean): Encoded | undefined {
+/**
+ * Like `encodeReply`, but also returns the SOA serial offsets so that a cached copy can be updated.
+ */
+export function encodeCacheableReply(reply: Reply, compress: boolean): EncodedReply | undefined {
   const { at, serials } = write(reply, compress);
   return at > TCP_MAX_BYTES ? undefined : { message: Buffer.from(scratch.subarray(0, at)), serials };
 }
 
-/** How many bytes the message takes, without EDNS; more than 65,535 when it cannot be sent at all. */
+/**
+ * Returns the encoded size without EDNS. A result above 65,535 means that the message cannot be
+ * sent.
+ */
 export function replySize(reply: Reply, compress: boolean): number {
   return write({ ...reply, edns: undefined }, compress).at;
 }
 
-/** At most so many bytes; quickly, since names are not looked for. */
+/** Returns a cheap upper bound on the encoded size, ignoring name compression. */
 export function replySizeBound({ head, answers, authorities, additionals }: Reply): number {
-  const asked = head.questionBytes.length;
-  let bytes = HEADER_BYTES + asked;
+  const questionLength = head.questionBytes.length;
+  let bytes = HEADER_BYTES + questionLength;
   for (const records of [answers, authorities, additionals]) {
     for (const { name, data } of records) {
-      bytes += (asked > 0 && name === head.name ? asked : nameBytes(name)) + 10;
+      bytes += (questionLength > 0 && name === head.name ? questionLength : nameBytes(name)) + 10;
       bytes += dataBound(data);
     }
   }
@@ -95,26 +103,28 @@ function writeHeader(reply: Reply, ...counts: readonly [answers: number, authori
 
 const NO_SERIALS: readonly number[] = [];
 
-/** Writes records behind one another; a name that was written before is pointed at. RFC 1035 §4.1.4. */
+/** Writes records sequentially, with name compression (RFC 1035 §4.1.4). */
 class Writer {
   at: number;
   serials = NO_SERIALS;
   readonly #compress: boolean;
   readonly #question: Uint8Array;
-  /** The question's name, where one is in the message; empty: none, or the root, which takes no more room than a pointer. */
-  readonly #asked: string;
-  /** `undefined` as long as no name but the question's was wanted. */
-  #places: NamePlaces | undefined;
+  /**
+   * The question name. Empty if there is none, or for the root, which is no longer than a pointer.
+   */
+  readonly #questionName: string;
+  /** Created on first use of a name other than the question name. */
+  #compressionTable: CompressionTable | undefined;
 
   constructor(compress: boolean, head: Head) {
     this.#compress = compress;
     this.#question = head.questionBytes;
-    this.#asked = compress && head.questionBytes.length > 0 ? head.name : "";
+    this.#questionName = compress && head.questionBytes.length > 0 ? head.name : "";
     scratch.set(head.questionBytes, HEADER_BYTES);
     this.at = HEADER_BYTES + head.questionBytes.length;
   }
 
-  /** How many were written. */
+  /** Writes the records and returns the number written. */
   records(records: readonly DnsRecord[]): number {
     let count = 0;
     for (const record of records) {
@@ -140,7 +150,8 @@ class Writer {
     this.#name(name, true);
     scratch.writeUInt16BE(type, this.at);
     scratch.writeUInt16BE(CLASS_IN, this.at + 2);
-    scratch.writeUInt32BE(ttl >>> 0, this.at + 4); // queries may say more than fits: of that the lower bits, as in Consul
+    // a prepared query's TTL may overflow; keep the low 32 bits, as Consul does
+    scratch.writeUInt32BE(ttl >>> 0, this.at + 4);
     const start = this.at + 10;
     this.at = start;
     this.#data(data);
@@ -160,7 +171,7 @@ class Writer {
         scratch.writeUInt16BE(data.weight, this.at + 2);
         scratch.writeUInt16BE(data.port, this.at + 4);
         this.at += 6;
-        // RFC 2782: the target is written out, but others may point at it
+        // RFC 2782: the target is not compressed, but later names may point to it.
         return this.#name(data.target, false);
       case "soa":
         this.#name(data.server, true);
@@ -177,14 +188,14 @@ class Writer {
   }
 
   #name(name: string, mayPoint: boolean): void {
-    if (mayPoint && name !== "" && name === this.#asked) this.#pointer(HEADER_BYTES);
+    if (mayPoint && name !== "" && name === this.#questionName) this.#pointer(HEADER_BYTES);
     else if (isPlainName(name)) this.#plainName(name, mayPoint);
-    else this.#oddName(name, mayPoint);
+    else this.#escapedName(name, mayPoint);
   }
 
   #plainName(name: string, mayPoint: boolean): void {
     for (let from = 0; ; ) {
-      if (this.#pointed(from === 0 ? name : name.slice(from), this.at, mayPoint)) return;
+      if (this.#tryWritePointer(from === 0 ? name : name.slice(from), this.at, mayPoint)) return;
       const dot = name.indexOf(".", from);
       const end = dot === -1 ? name.length : dot;
       scratch[this.at++] = end - from;
@@ -195,14 +206,14 @@ class Writer {
     scratch[this.at++] = 0;
   }
 
-  #oddName(name: string, mayPoint: boolean): void {
+  #escapedName(name: string, mayPoint: boolean): void {
     const wire = wireName(name);
-    if (wire === undefined) return; // never: `isWritable` has looked
-    const { bytes, ends, offsets } = wire;
+    if (wire === undefined) return; // unreachable: checked by `#isWritable`
+    const { bytes, suffixes: ends, offsets } = wire;
     const start = this.at;
     for (const [part, end] of ends.entries()) {
       const from = offsets[part] ?? 0;
-      if (this.#pointed(end, start + from, mayPoint)) return;
+      if (this.#tryWritePointer(end, start + from, mayPoint)) return;
       const to = offsets[part + 1] ?? bytes.length;
       scratch.set(bytes.subarray(from, to), this.at);
       this.at += to - from;
@@ -210,12 +221,15 @@ class Writer {
     scratch[this.at++] = 0;
   }
 
-  /** Whether an end of a name was given by pointing at where it stands; if it stood nowhere, it does now, at `offset`. */
-  #pointed(end: string, offset: number, mayPoint: boolean): boolean {
+  /**
+   * Writes a compression pointer and returns true if the suffix is already in the message.
+   * Otherwise records a new suffix at `offset` and returns false.
+   */
+  #tryWritePointer(end: string, offset: number, mayPoint: boolean): boolean {
     if (!this.#compress) return false;
-    this.#places ??= new NamePlaces(this.#asked, this.#question);
-    const there = this.#places.find(end);
-    if (there === undefined && offset <= POINTER_MAX_OFFSET) this.#places.add(end, offset);
+    this.#compressionTable ??= new CompressionTable(this.#questionName, this.#question);
+    const there = this.#compressionTable.find(end);
+    if (there === undefined && offset <= POINTER_MAX_OFFSET) this.#compressionTable.add(end, offset);
     if (there === undefined || !mayPoint) return false;
     this.#pointer(there);
     return true;
@@ -226,9 +240,12 @@ class Writer {
     this.at += 2;
   }
 
-  /** Whether every name of a record, and what it holds, can stand in a message. The question's name came in one. */
+  /**
+   * Returns whether the record's names and data can be encoded. The question name is known to be
+   * valid.
+   */
   #isWritable({ name, data }: DnsRecord): boolean {
-    if ((name === "" || name !== this.#asked) && !isName(name)) return false;
+    if ((name === "" || name !== this.#questionName) && !isName(name)) return false;
     switch (data.kind) {
       case "bytes":
         return data.bytes.length <= TCP_MAX_BYTES; // metadata in a TXT record may be longer

@@ -1,14 +1,17 @@
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
 
-/** A message as a stream carries it: two bytes of length before it. RFC 1035 §4.2.2. */
-export function framed(message: Uint8Array): Buffer {
+/** Adds the two-byte length prefix used over TCP (RFC 1035 §4.2.2). */
+export function frameDnsMessage(message: Uint8Array): Buffer {
   const frame = Buffer.allocUnsafe(message.length + 2);
   frame.writeUInt16BE(message.length, 0);
   frame.set(message, 2);
   return frame;
 }
 
-/** Cuts a stream into messages. Holds at most what one piece of the stream brought, and one message of 64 KiB that is not whole yet. */
+/**
+ * Splits a TCP stream into messages. Buffers at most one chunk plus one incomplete message of up to
+ * 64 KiB.
+ */
 export class MessageReader {
   readonly #pending = new ByteCollector();
   /** Bytes needed before the next message can be complete. */
@@ -18,7 +21,7 @@ export class MessageReader {
     this.#pending.add(bytes);
   }
 
-  /** The next message; `undefined` when it has not come whole. */
+  /** Returns the next message, or `undefined` if it is incomplete. */
   next(): Buffer | undefined {
     if (this.#pending.size < this.#neededBytes) return undefined;
     const bytes = this.#pending.take();

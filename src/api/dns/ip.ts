@@ -1,12 +1,18 @@
 import { ipBytes as bytesOf, withoutMapping } from "../../lib/util/ip.ts";
 
-/** 4 or 16 bytes; an IPv6 address that stands for an IPv4 one gives that. `undefined`: no IP address. */
+/**
+ * Parses an IP address into 4 or 16 bytes, unmapping IPv4-mapped addresses. Returns `undefined` if
+ * it is invalid.
+ */
 export function ipBytes(ip: string): Buffer | undefined {
   const bytes = bytesOf(ip);
   return bytes && withoutMapping(bytes);
 }
 
-/** The name by which an address is looked up backwards, without the dot at the end; `undefined` when the text is no IP address. RFC 1035 §3.5, RFC 3596 §2.5. */
+/**
+ * Returns the reverse lookup name of an IP address without the trailing dot, or `undefined` if the
+ * address is invalid (RFC 1035 §3.5, RFC 3596 §2.5).
+ */
 export function reverseName(ip: string): string | undefined {
   const bytes = ipBytes(ip);
   if (bytes === undefined) return undefined;

@@ -1,79 +1,113 @@
-/** Answers of a UDP message without EDNS, whatever `udp_answer_limit` says: Consul's own bound. */
+/**
+ * Maximum answers in a UDP response without EDNS, regardless of `udp_answer_limit`. Matches Consul.
+ */
 export const UDP_ANSWERS_MAX = 8;
 
-/** What a UDP answer may take where the client says nothing of its buffer. RFC 1035 §2.3.4. */
+/** Maximum UDP response size if the client advertises no buffer size (RFC 1035 §2.3.4). */
 export const UDP_DEFAULT_BYTES = 512;
 
-/** The longest UDP answer, whatever the client offers: what an IP packet leaves with all its headers. Consul's number. */
+/** Maximum UDP response size: the IP packet limit minus headers. Matches Consul. */
 export const UDP_MAX_BYTES = 65_535 - 68;
 
-/** The longest answer over TCP: the two bytes of its length say no more. */
+/** Maximum TCP response size, limited by the two-byte length prefix. */
 export const TCP_MAX_BYTES = 65_535;
 
-/** Left free at the end of an answer that is cut, as in Consul. */
+/** Bytes reserved at the end of a truncated response, as in Consul. */
 export const SPARE_BYTES = 7;
 
 /** The longest name, in bytes on the wire, and the longest label. RFC 1035 §2.3.4. */
 export const NAME_MAX_BYTES = 255;
 export const LABEL_MAX_BYTES = 63;
 
-/** Beyond this offset a name cannot be pointed at. RFC 1035 §4.1.4. */
+/** Largest offset that a compression pointer can reference (RFC 1035 §4.1.4). */
 export const POINTER_MAX_OFFSET = 0x3fff;
 
-/** Names that are remembered in wire form: those of a few thousand nodes and of what is asked for. Some megabytes at most. */
+/**
+ * Maximum cached wire-format names. Covers a few thousand nodes and queried names in a few
+ * megabytes.
+ */
 export const WIRE_NAMES_MAX = 8_192;
 
-/** Lookups whose results are kept while nothing changes, for questions that differ only in how they are asked. They hold rows that the state has anyway. */
-export const KEPT_LOOKUPS_MAX = 16_384;
+/**
+ * Maximum cached lookup results. They are shared by equivalent queries and only reference existing
+ * state rows.
+ */
+export const MAX_CACHED_LOOKUPS = 16_384;
 
-/** How many aliases within the domain are followed one after the other. Consul's number. */
+/** Maximum length of a CNAME chain followed within the domain. Matches Consul. */
 export const ALIAS_DEPTH = 3;
 
-/** How many records of an alias are taken along where the client knows no EDNS. Consul's number. */
+/**
+ * Maximum records included for a CNAME target if the client does not support EDNS. Matches Consul.
+ */
 export const ALIAS_RECORDS_MAX = 5;
 
-/** Servers named in an answer. Consul's number. */
+/** Maximum NS records in a response. Matches Consul. */
 export const NAME_SERVERS_MAX = 3;
 
-/** The longest text within a TXT record; a longer one is cut into several. RFC 1035 §3.3. */
+/** Maximum length of one string in a TXT record; longer text is split (RFC 1035 §3.3). */
 export const TEXT_MAX_BYTES = 255;
 
-/** An answer older than this counts as stale in the metrics. Consul's number. */
-export const STALE_COUNTED_MS = 5_000;
+/** Responses from state older than this are counted as stale in metrics. Matches Consul. */
+export const STALE_THRESHOLD_MS = 5_000;
 
-/** Questions that wait for a lookup at a time; beyond it new ones are dropped and counted, since clients ask again. A lookup takes some kilobytes. */
+/**
+ * Maximum queries waiting for a lookup, at a few kilobytes each. Further queries are dropped and
+ * counted; clients retry.
+ */
 export const PENDING_MAX = 4_096;
 
-/** Connections open at a time; beyond it new ones are closed at once. Each costs some ten kilobytes. */
+/** Maximum open connections, at about 10 KB each. Further connections are closed immediately. */
 export const CONNECTIONS_MAX = 1_024;
 
-/** How long all connections together are answered at a stretch before everything else has its turn. */
-export const TURN_MS = 2;
+/** Time slice shared by all connections before yielding to the event loop. */
+export const TIME_SLICE_MS = 2;
 
-/** Bytes that a client has not taken yet before its connection is read no further. Two of the longest answers fit. */
+/**
+ * Reading from a connection pauses above this many unsent bytes. Fits two maximum-size responses.
+ */
 export const UNSENT_MAX_BYTES = 2 * (TCP_MAX_BYTES + 2);
 
-/** A connection that says nothing whole, or takes nothing, for so long is closed. Consul's library waits 8 s. */
+/**
+ * A connection is closed after this long without a complete query or write progress. Consul's DNS
+ * library uses 8 s.
+ */
 export const CONNECTION_IDLE_MS = 10_000;
 
-/** Answers that are kept ready, for the questions that are asked again and again, and what they may take together. */
-export const KEPT_QUESTIONS_MAX = 16_384;
-export const KEPT_BYTES_MAX = 16 * 1024 * 1024;
+/** Maximum entry count and total size of the response cache. */
+export const MAX_CACHED_RESPONSES = 16_384;
+export const MAX_RESPONSE_CACHE_BYTES = 16 * 1024 * 1024;
 
-/** A longer message is no usual question: its answer is not kept. */
-export const KEPT_QUESTION_MAX_BYTES = 512;
+/** Responses to queries larger than this are not cached. */
+export const MAX_CACHEABLE_QUERY_BYTES = 512;
 
-/** Orders of one answer that are kept, one of which is given by chance, and how often each is given before it is shuffled anew. */
-export const KEPT_ORDERS = 8;
-export const KEPT_ORDER_USES = 64;
+/**
+ * Number of shuffled variants cached per response, and how often each is served before it is
+ * reshuffled.
+ */
+export const CACHED_VARIANTS = 8;
+export const MAX_VARIANT_USES = 64;
 
-/** Places for hashes of questions, and of lookups, that were asked once of late; what is asked twice is kept. Twelve bytes each. */
-export const ASKED_ONCE_MAX = 65_536;
+/**
+ * Slots in the table that detects repeated queries and lookups for cache admission. Each takes 12
+ * bytes.
+ */
+export const REPEAT_DETECTOR_SLOTS = 65_536;
 
-/** How long an answer may be kept though nothing changed, if rights decide what is in it, or chance its order: of those several are kept, which is worth it only for what is asked often. So often the contact to the leader is looked at, too. */
-export const KEPT_MS = 1_000;
-/** All other answers are kept for so long, if they are asked for twice in that time. */
-export const KEPT_UNCHANGED_MS = 10_000;
+/**
+ * Cache lifetime of responses that are ACL-filtered or shuffled. Shuffled responses need several
+ * variants, which pays off only for frequent queries. Also the interval for rechecking leader
+ * contact.
+ */
+export const SHORT_CACHE_TTL_MS = 1_000;
+/**
+ * Cache lifetime of responses that are neither ACL-filtered nor shuffled. They are cached if
+ * requested twice within this time.
+ */
+export const LONG_CACHE_TTL_MS = 10_000;
 
-/** Questions that are with the recursors at a time; beyond it they are answered with SERVFAIL. Each holds a socket. */
+/**
+ * Maximum concurrent queries to recursors, each of which holds a socket. Further queries get
+ * SERVFAIL.
+ */
 export const RECURSIONS_MAX = 512;

@@ -1,47 +1,51 @@
 import { TYPE } from "./codes.ts";
 
-/** What a name in the domain asks for. */
-export type Wanted =
+/** The parsed form of a query name in our domain. */
+export type ParsedQueryName =
   | { readonly kind: "node"; readonly node: string; readonly datacenter: string }
   | { readonly kind: "service"; readonly service: string; readonly tag: string; readonly flavour: "plain" | "connect" | "ingress"; readonly datacenter: string }
   | { readonly kind: "query"; readonly query: string; readonly datacenter: string }
-  /** An IP address in hexadecimal, 8 or 32 digits; other lengths stand for nothing. */
+  /** An IP address as 8 or 32 hex digits. Other lengths yield no records. */
   | { readonly kind: "address"; readonly hex: string }
   | { readonly kind: "invalid" };
 
-const INVALID: Wanted = { kind: "invalid" };
+const INVALID: ParsedQueryName = { kind: "invalid" };
 const KINDS: ReadonlySet<string> = new Set(["service", "connect", "ingress", "node", "query", "addr"]);
 
 /**
- * Reads the labels before the domain, in lower case. The last one that is a kind of name decides; what stands behind it is the datacenter, ours when
- * nothing does. For SRV the word `service` may be left out after `_name._protocol` (RFC 2782). Consul docs, DNS interface.
+ * Parses the lowercase labels before the domain. The last keyword label selects the lookup kind.
+ * The label after it is the datacenter, which defaults to the local one. SRV queries may omit
+ * `service` after `_name._protocol` (RFC 2782).
  */
-export function wantedBy(labels: readonly string[], type: number, ours: string): Wanted {
+export function parseQueryName(labels: readonly string[], type: number, localDatacenter: string): ParsedQueryName {
   for (let at = labels.length - 1; at >= 0; at--) {
     const label = labels[at] ?? "";
-    if (KINDS.has(label)) return wantedOf(label, labels.slice(0, at), labels.slice(at + 1), ours);
-    if (type === TYPE.SRV && label.startsWith("_")) return wantedOf("service", labels.slice(0, at + 1), labels.slice(at + 1), ours);
+    if (KINDS.has(label)) return parseByKind(label, labels.slice(0, at), labels.slice(at + 1), localDatacenter);
+    if (type === TYPE.SRV && label.startsWith("_")) return parseByKind("service", labels.slice(0, at + 1), labels.slice(at + 1), localDatacenter);
   }
   return INVALID;
 }
 
-function wantedOf(kind: string, before: readonly string[], behind: readonly string[], ours: string): Wanted {
+function parseByKind(kind: string, before: readonly string[], after: readonly string[], localDatacenter: string): ParsedQueryName {
   if (kind === "addr") return before.length === 1 ? { kind: "address", hex: before[0] ?? "" } : INVALID;
-  if (before.length === 0 || behind.length > 1) return INVALID;
-  const datacenter = behind[0] ?? ours;
+  if (before.length === 0 || after.length > 1) return INVALID;
+  const datacenter = after[0] ?? localDatacenter;
   if (kind === "node") return { kind: "node", node: before.join("."), datacenter };
   if (kind === "query") return { kind: "query", query: before.join("."), datacenter };
   const service = before.at(-1) ?? "";
   if (kind === "connect" || kind === "ingress") return { kind: "service", service, tag: "", flavour: kind, datacenter };
   const [first = "", second = ""] = before;
   if (before.length === 2 && first.startsWith("_") && second.startsWith("_")) {
-    // `tcp` stands for no tag at all
+    // `_tcp` means no tag filter.
     return { kind: "service", service: first.slice(1), tag: second === "_tcp" ? "" : second.slice(1), flavour: "plain", datacenter };
   }
   return { kind: "service", service, tag: before.slice(0, -1).join("."), flavour: "plain", datacenter };
 }
 
-/** The labels of a name before one of the domains, in lower case; `undefined` when it is in none of them. A name may be a domain itself. */
+/**
+ * Returns the lowercase labels before the matching domain, or `undefined` if no domain matches. The
+ * list is empty for the domain itself.
+ */
 export function labelsWithin(name: string, domains: readonly string[]): readonly string[] | undefined {
   const folded = name.toLowerCase();
   let best: string | undefined;
@@ -53,10 +57,10 @@ export function labelsWithin(name: string, domains: readonly string[]): readonly
   return folded === best ? [] : splitLabels(folded.slice(0, -best.length - 1));
 }
 
-/** At dots that are not escaped. */
+/** Splits a name at unescaped dots. */
 function splitLabels(name: string): readonly string[] {
   if (name.includes("\\")) return name.match(/(?:\\.|[^.\\])+/g) ?? [];
-  // not `split`, which remembers every part of names that nobody asks for again
+  // Avoid `split`, which would intern the labels of one-off names.
   const labels: string[] = [];
   let from = 0;
   for (let dot = name.indexOf("."); dot !== -1; dot = name.indexOf(".", from)) {

@@ -1,44 +1,47 @@
 import type { CatalogNode } from "../../model/index.ts";
 import { nodeAddress } from "./addresses.ts";
-import type { Answering, AnswerSteps } from "./answer-steps.ts";
+import type { ResolveContext, AnswerSteps } from "./answer-steps.ts";
 import { TYPE } from "./codes.ts";
 import { ipBytes } from "./ip.ts";
-import { addressRecord, aliasRecord, type DnsRecord, textRecord } from "./records.ts";
+import { addressRecord, cnameRecord, type DnsRecord, textRecord } from "./records.ts";
 
-/** Meta with this beginning is given without its key, for texts of other standards. RFC 1035 §3.3.14; Consul docs, `node_meta`. */
-const BARE_TEXT = "rfc1035-";
+/** Metadata keys with this prefix produce a TXT record with only the value (RFC 1035 §3.3.14). */
+const RAW_TXT_PREFIX = "rfc1035-";
 
-/** Types of questions that an address answers even where it is of the other family's type. */
-const TAKES_ANY: ReadonlySet<number> = new Set([TYPE.SRV, TYPE.ANY, TYPE.NS, TYPE.TXT]);
+/** Query types that accept an address record of either family. */
+const ANY_FAMILY_TYPES: ReadonlySet<number> = new Set([TYPE.SRV, TYPE.ANY, TYPE.NS, TYPE.TXT]);
 
 export interface NodeOwner {
-  /** Owner of the records. */
+  /** Owner name of the records. */
   readonly name: string;
-  /** Of the question. */
+  /** The query type. */
   readonly type: number;
   readonly ttl: number;
 }
 
-/** The address of a node as a record, or where it has a name for an address an alias, with what that leads to. Nothing where the family is another. */
-export function* nodeRecords(node: CatalogNode, { name, type, ttl }: NodeOwner, how: Answering): AnswerSteps<readonly DnsRecord[]> {
-  const address = nodeAddress(node, type, node.datacenter, how.place);
+/**
+ * Returns a node's address record, or a CNAME and its target's records if the address is a host
+ * name. Returns nothing if the address family does not match the query.
+ */
+export function* nodeRecords(node: CatalogNode, { name, type, ttl }: NodeOwner, context: ResolveContext): AnswerSteps<readonly DnsRecord[]> {
+  const address = nodeAddress(node, type, node.datacenter, context.identity);
   if (address !== "" && !(ipBytes(address) !== undefined)) {
-    const target = withoutDot(node.address);
-    return [aliasRecord(name, target, ttl), ...(yield* how.follow(target))];
+    const target = stripTrailingDot(node.address);
+    return [cnameRecord(name, target, ttl), ...(yield* context.follow(target))];
   }
   const record = addressRecord(name, address, ttl);
-  return record === undefined || !answers(record, type) ? [] : [record];
+  return record === undefined || !matchesQueryType(record, type) ? [] : [record];
 }
 
-/** Whether an address is an answer to a question of this type. */
-export function answers(record: DnsRecord, type: number): boolean {
-  return record.type === type || TAKES_ANY.has(type);
+/** Returns whether an address record matches the query type. */
+export function matchesQueryType(record: DnsRecord, type: number): boolean {
+  return record.type === type || ANY_FAMILY_TYPES.has(type);
 }
 
-/** Meta of a node as text records, `key=value` each; what could be taken for the end of a key is marked. RFC 1464 §2. */
+/** Returns node metadata as `key=value` TXT records, escaped as in RFC 1464 §2. */
 export function metaRecords({ meta }: CatalogNode, name: string, ttl: number): readonly DnsRecord[] {
   return Object.entries(meta ?? {}).map(([key, value]) =>
-    textRecord(name, key.toLowerCase().startsWith(BARE_TEXT) ? value : `${quotedKey(key)}=${quoted(value)}`, ttl),
+    textRecord(name, key.toLowerCase().startsWith(RAW_TXT_PREFIX) ? value : `${quotedKey(key)}=${quoted(value)}`, ttl),
   );
 }
 
@@ -51,6 +54,6 @@ function quoted(text: string): string {
   return text.replaceAll("`", "``");
 }
 
-export function withoutDot(name: string): string {
+export function stripTrailingDot(name: string): string {
   return name.endsWith(".") ? name.slice(0, -1) : name;
 }

@@ -2,31 +2,34 @@ import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import { CLASS_IN, OPCODE, OPTION_SUBNET, RCODE, type ReplyCode, TYPE } from "./codes.ts";
 import { LABEL_MAX_BYTES, NAME_MAX_BYTES } from "./limits.ts";
 
-/** For whom a resolver asks. RFC 7871 §6. */
+/** The EDNS Client Subnet option (RFC 7871 §6). */
 export interface ClientSubnet {
-  /** 1: IPv4, 2: IPv6; 0 with no address at all. */
+  /** 1 for IPv4, 2 for IPv6, or 0 if there is no address. */
   readonly family: number;
   /** 4 or 16 bytes. */
   readonly address: Uint8Array;
   readonly prefix: number;
 }
 
-/** What a client says of itself by EDNS. RFC 6891. */
+/** The client's EDNS parameters (RFC 6891). */
 export interface Edns {
-  /** Bytes of the longest UDP answer that it takes. */
+  /** Maximum UDP response size that the client accepts, in bytes. */
   readonly size: number;
   readonly subnet: ClientSubnet | undefined;
 }
 
-/** The part of a message that an answer repeats. */
+/** The parts of a query that are echoed in the response. */
 export interface Head {
   readonly id: number;
   readonly opcode: number;
-  /** Bits of the header that come back. */
+  /** Header flags to copy into the response. */
   readonly echoed: number;
-  /** The question as it came, name, type and class; empty when there was none. */
+  /** The raw question section (name, type and class), or empty if there was none. */
   readonly questionBytes: Uint8Array;
-  /** As it was written, without the dot at the end; bytes that are no plain text are escaped (`\.`, `\255`). Empty: the root, or no question. */
+  /**
+   * The name in its original case, without the trailing dot and with special bytes escaped (`\.`,
+   * `\255`). Empty for the root or if there is no question.
+   */
   readonly name: string;
 }
 
@@ -36,26 +39,29 @@ export interface Question extends Head {
   readonly edns: Edns | undefined;
 }
 
-export type Decoded =
+export type DecodedQuery =
   | { readonly kind: "question"; readonly question: Question }
-  /** To be answered with this code and nothing more. */
+  /** Respond with only this error code. */
   | { readonly kind: "refuse"; readonly head: Head; readonly code: ReplyCode }
-  /** To be passed over: too short, or itself an answer. */
+  /** Drop the message: it is too short or is itself a response. */
   | { readonly kind: "ignore" };
 
 const HEADER_BYTES = 12;
-/** Recursion desired, checking disabled: what an answer to a query repeats. RFC 1035 §4.1.1, RFC 4035 §3.2.2. */
+/**
+ * The RD and CD flags are copied from a query to its response (RFC 1035 §4.1.1, RFC 4035 §3.2.2).
+ */
 const RD = 0x0100;
 const ECHOED = RD | 0x0010;
-/** What the refusal of a broken message repeats, as Consul's library does: besides those truncation, recursion available and authentic data. */
+/** When rejecting a malformed message, Consul's DNS library also copies the TC, RA and AD flags. */
 const ECHOED_REFUSED = ECHOED | 0x0200 | 0x0080 | 0x0020;
-const NOTHING = new Uint8Array(0);
+const EMPTY_BYTES = new Uint8Array(0);
 
 /**
- * Reads a message of a client as Consul's library does: one question, at most one answer and authority, two additional records; whatever
- * counts more, or ends too early, is a format error, and messages other than queries and notifications are not implemented.
+ * Decodes a query with the same rules as Consul's DNS library: exactly one question, and at most
+ * one answer, one authority and two additional records. Other counts or a truncated message yield
+ * FORMERR. Opcodes other than QUERY and NOTIFY yield NOTIMP.
  */
-export function decodeQuestion(bytes: Buffer): Decoded {
+export function decodeQuestion(bytes: Buffer): DecodedQuery {
   if (bytes.length < HEADER_BYTES) return { kind: "ignore" };
   const flags = bytes.readUInt16BE(2);
   if ((flags & 0x8000) !== 0) return { kind: "ignore" };
@@ -64,7 +70,7 @@ export function decodeQuestion(bytes: Buffer): Decoded {
     id: bytes.readUInt16BE(0),
     opcode,
     echoed: flags & ECHOED_REFUSED,
-    questionBytes: NOTHING,
+    questionBytes: EMPTY_BYTES,
     name: "",
   };
   if (opcode !== OPCODE.query && opcode !== OPCODE.notify) return { kind: "refuse", head, code: RCODE.notImplemented };
@@ -74,16 +80,16 @@ export function decodeQuestion(bytes: Buffer): Decoded {
   const additionals = bytes.readUInt16BE(10);
   if (questions !== 1 || answers > 1 || authorities > 1 || additionals > 2) return { kind: "refuse", head, code: RCODE.formatError };
   if (bytes.length === HEADER_BYTES) return { kind: "refuse", head, code: RCODE.refused };
-  const asked = readAsked(bytes);
-  if (asked === undefined) return { kind: "refuse", head, code: RCODE.formatError };
-  const { name, type, end } = asked;
+  const section = readQuestionSection(bytes);
+  if (section === undefined) return { kind: "refuse", head, code: RCODE.formatError };
+  const { name, type, end } = section;
   const rest = readRest(bytes, end, answers + authorities + additionals);
-  if (rest === undefined) return { kind: "refuse", head: { ...STABLE_SHAPE, ...head, questionBytes: asked.bytes, name }, code: RCODE.formatError };
+  if (rest === undefined) return { kind: "refuse", head: { ...STABLE_SHAPE, ...head, questionBytes: section.bytes, name }, code: RCODE.formatError };
   const echoed = opcode === OPCODE.query ? flags & ECHOED : 0;
-  return { kind: "question", question: { id: head.id, opcode, echoed, questionBytes: asked.bytes, name, type, class: asked.class, edns: rest.edns } };
+  return { kind: "question", question: { id: head.id, opcode, echoed, questionBytes: section.bytes, name, type, class: section.class, edns: rest.edns } };
 }
 
-interface Asked {
+interface QuestionSection {
   readonly name: string;
   readonly type: number;
   readonly class: number;
@@ -91,8 +97,11 @@ interface Asked {
   readonly end: number;
 }
 
-/** A message may end after the name, or after the type: what is missing counts as 0, and so does half a class. */
-function readAsked(bytes: Buffer): Asked | undefined {
+/**
+ * Reads the question section. The message may end after the name or type; missing fields and a
+ * partial class are read as 0.
+ */
+function readQuestionSection(bytes: Buffer): QuestionSection | undefined {
   const named = readName(bytes);
   if (named === undefined) return undefined;
   const { name, end } = named;
@@ -106,7 +115,10 @@ function readAsked(bytes: Buffer): Asked | undefined {
   return { name, type, class: kind, bytes: whole, end: bytes.length };
 }
 
-/** The name of the question. A pointer could only lead into the header or to itself. */
+/**
+ * Reads the question name. Rejects compression pointers, which could only point to the header or
+ * the name itself.
+ */
 function readName(bytes: Buffer): { readonly name: string; readonly end: number } | undefined {
   let at = HEADER_BYTES;
   let plain = true;
@@ -119,12 +131,12 @@ function readName(bytes: Buffer): { readonly name: string; readonly end: number 
     if (end > bytes.length || end + 1 - HEADER_BYTES > NAME_MAX_BYTES) return undefined;
     for (; at < end; at++) plain &&= isPlain(bytes[at] ?? 0);
   }
-  return { name: plain ? plainName(bytes, at) : labelsOf(bytes).join("."), end: at };
+  return { name: plain ? plainName(bytes, at) : readLabels(bytes).join("."), end: at };
 }
 
 const plainText = Buffer.alloc(NAME_MAX_BYTES);
 
-/** A name that is plain text all through: its lengths become the dots. */
+/** Decodes a name that needs no escaping by replacing its length bytes with dots. */
 function plainName(bytes: Buffer, end: number): string {
   const length = bytes.copy(plainText, 0, HEADER_BYTES, end);
   for (let at = plainText[0] ?? 0; at < length - 1; ) {
@@ -135,7 +147,7 @@ function plainName(bytes: Buffer, end: number): string {
   return plainText.toString("latin1", 1, length - 1);
 }
 
-function labelsOf(bytes: Buffer): readonly string[] {
+function readLabels(bytes: Buffer): readonly string[] {
   const labels: string[] = [];
   for (let at = HEADER_BYTES, length = bytes[at] ?? 0; length > 0; length = bytes[at] ?? 0) {
     labels.push(labelText(bytes, at + 1, at + 1 + length));
@@ -144,7 +156,7 @@ function labelsOf(bytes: Buffer): readonly string[] {
   return labels;
 }
 
-/** Plain bytes as they are, others escaped: two names that differ on the wire differ as text. */
+/** Decodes a label, escaping special bytes so that distinct wire names remain distinct as text. */
 export function labelText(bytes: Buffer, from: number, to: number): string {
   let plain = true;
   for (let at = from; at < to && plain; at++) plain = isPlain(bytes[at] ?? 0);
@@ -161,7 +173,10 @@ function isPlain(byte: number): boolean {
   return byte > 32 && byte < 127 && byte !== 0x2e && byte !== 0x5c && byte !== 0x22 && byte !== 0x28 && byte !== 0x29 && byte !== 0x3b && byte !== 0x40;
 }
 
-/** Looks at what follows the question, for the one record that matters; `undefined` when it is broken. A message may end between records. */
+/**
+ * Scans the records after the question for an OPT record. Returns `undefined` if they are
+ * malformed. The message may end between records.
+ */
 function readRest(bytes: Buffer, from: number, count: number): { readonly edns: Edns | undefined } | undefined {
   let at = from;
   let edns: Edns | undefined;
@@ -216,7 +231,7 @@ function readSubnet(bytes: Buffer): ClientSubnet | undefined {
   return { family, address, prefix };
 }
 
-/** A question that the agent asks of itself, to follow an alias. */
-export function innerQuestion(name: string, type: number): Question {
-  return { id: 0, opcode: OPCODE.query, echoed: RD, questionBytes: NOTHING, name, type, class: CLASS_IN, edns: undefined };
+/** Builds an internal query for following a CNAME. */
+export function buildInternalQuestion(name: string, type: number): Question {
+  return { id: 0, opcode: OPCODE.query, echoed: RD, questionBytes: EMPTY_BYTES, name, type, class: CLASS_IN, edns: undefined };
 }

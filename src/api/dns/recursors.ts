@@ -1,75 +1,82 @@
 import dnsPacket, { type Answer } from "dns-packet";
 import { type Connection, type Logger, type Platform, parseAddress } from "../../lib/platform/index.ts";
 import { messageOf } from "../../lib/util/errors.ts";
-import { framed, MessageReader } from "./frames.ts";
+import { frameDnsMessage, MessageReader } from "./frames.ts";
 import { RECURSIONS_MAX, UDP_MAX_BYTES } from "./limits.ts";
-import type { DnsMeters } from "./meters.ts";
-import { addressRecord, aliasRecord, type DnsRecord } from "./records.ts";
+import type { DnsMetrics } from "./metrics.ts";
+import { addressRecord, cnameRecord, type DnsRecord } from "./records.ts";
 import type { DnsSettings } from "./settings.ts";
 
-type Wanted = Pick<DnsSettings, "recursors" | "recursorTimeoutMs">;
+type RecursorSettings = Pick<DnsSettings, "recursors" | "recursorTimeoutMs">;
 
 const NO_ERROR = 0;
 const NAME_ERROR = 3;
 
 /**
- * Other DNS servers, asked in their order until one answers well: with what there is, or that there is no such name. Each question goes out from a port
- * of its own under an id of chance, and only an answer that comes back to both with the same question counts (RFC 5452).
+ * Forwards queries to upstream DNS servers, in order, until one returns NOERROR or NXDOMAIN. To
+ * resist spoofing, each query uses its own source port and a random ID, and the response must match
+ * both and the question (RFC 5452).
  */
 export class Recursors {
   readonly #platform: Pick<Platform, "network" | "clock" | "random">;
-  readonly #meters: DnsMeters;
+  readonly #metrics: DnsMetrics;
   readonly #logger: Logger;
-  #asking = 0;
+  #inFlight = 0;
 
-  constructor(platform: Pick<Platform, "network" | "clock" | "random">, meters: DnsMeters, logger: Logger) {
+  constructor(platform: Pick<Platform, "network" | "clock" | "random">, metrics: DnsMetrics, logger: Logger) {
     this.#platform = platform;
-    this.#meters = meters;
+    this.#metrics = metrics;
     this.#logger = logger;
   }
 
-  /** A client's question as it came, over the transport by which it came. Gives the answer under the client's id; `undefined` when nobody answered well. */
-  async forward(question: Buffer, transport: "udp" | "tcp", wanted: Wanted): Promise<Buffer | undefined> {
-    if (this.#asking >= RECURSIONS_MAX) {
-      this.#meters.dropped.add(1);
+  /**
+   * Forwards a raw query over the client's transport. Returns the response with the client's ID
+   * restored, or `undefined` if all recursors fail.
+   */
+  async forward(question: Buffer, transport: "udp" | "tcp", settings: RecursorSettings): Promise<Buffer | undefined> {
+    if (this.#inFlight >= RECURSIONS_MAX) {
+      this.#metrics.dropped.add(1);
       return undefined;
     }
-    this.#asking += 1;
+    this.#inFlight += 1;
     try {
-      for (const recursor of wanted.recursors) {
-        const answer = await this.#tried(recursor, question, transport, wanted.recursorTimeoutMs);
+      for (const recursor of settings.recursors) {
+        const answer = await this.#tryRecursor(recursor, question, transport, settings.recursorTimeoutMs);
         if (answer === undefined) continue;
         answer.writeUInt16BE(question.readUInt16BE(0), 0);
         return answer;
       }
       return undefined;
     } finally {
-      this.#asking -= 1;
+      this.#inFlight -= 1;
     }
   }
 
-  /** A and CNAME records of a name of another domain; over TCP where they are too many for UDP. None when nobody knows. */
-  async addressesOf(name: string, wanted: Wanted): Promise<readonly DnsRecord[]> {
+  /**
+   * Resolves an external name to A and CNAME records, retrying over TCP if the response is
+   * truncated. Returns an empty list on failure.
+   */
+  async resolveAddresses(name: string, settings: RecursorSettings): Promise<readonly DnsRecord[]> {
     const question = dnsPacket.encode({ type: "query", id: 0, flags: dnsPacket.RECURSION_DESIRED, questions: [{ type: "A", name }] });
-    let answer = await this.forward(question, "udp", wanted);
-    if (answer !== undefined && isTruncated(answer)) answer = (await this.forward(question, "tcp", wanted)) ?? answer;
-    return answer === undefined ? [] : decoded(answer);
+    let answer = await this.forward(question, "udp", settings);
+    if (answer !== undefined && isTruncated(answer)) answer = (await this.forward(question, "tcp", settings)) ?? answer;
+    return answer === undefined ? [] : decodeRecords(answer);
   }
 
-  async #tried(recursor: string, question: Buffer, transport: "udp" | "tcp", timeoutMs: number): Promise<Buffer | undefined> {
+  async #tryRecursor(recursor: string, question: Buffer, transport: "udp" | "tcp", timeoutMs: number): Promise<Buffer | undefined> {
     try {
-      const answer = await this.#ask(recursor, question, transport, timeoutMs);
+      const answer = await this.#exchange(recursor, question, transport, timeoutMs);
       const code = (answer[3] ?? 0) & 15;
       if (code === NO_ERROR || code === NAME_ERROR) return answer;
-      this.#logger.debug("A recursor could not answer", { recursor, code });
+      this.#logger.debug("Recursor returned an error", { recursor, code });
     } catch (error) {
-      this.#logger.warn("A recursor did not answer", { recursor, error: messageOf(error) });
+      this.#logger.warn("Recursor did not respond", { recursor, error: messageOf(error) });
     }
-    this.#meters.recursorFailed.add(1);
+    this.#metrics.recursorFailed.add(1);
     return undefined;
   }
 
-  async #ask(recursor: string, question: Buffer, transport: "udp" | "tcp", timeoutMs: number): Promise<Buffer> {
+  async #exchange(recursor: string, question: Buffer, transport: "udp" | "tcp", timeoutMs: number): Promise<Buffer> {
     const { host, port } = parseAddress(recursor);
     const [ip = host] = await this.#platform.network.resolve(host);
     const asked = Buffer.from(question);
@@ -84,11 +91,11 @@ export class Recursors {
     });
     const socket = await this.#platform.network.bindDatagrams(host.includes(":") ? "[::]:0" : "0.0.0.0:0", {
       onMessage: (bytes, from) => {
-        if (from.host === host && from.port === port && bytes.length <= UDP_MAX_BYTES && answers(bytes, asked)) settle?.(bytes);
+        if (from.host === host && from.port === port && bytes.length <= UDP_MAX_BYTES && isResponseTo(bytes, asked)) settle?.(bytes);
       },
       onSendFailed: (_to, error) => settle?.(error),
     });
-    const deadline = this.#platform.clock.after(timeoutMs, () => settle?.(new Error(`no answer in ${timeoutMs} ms`)));
+    const deadline = this.#platform.clock.after(timeoutMs, () => settle?.(new Error(`no response in ${timeoutMs} ms`)));
     try {
       socket.send(asked, { host, port });
       return await answered;
@@ -106,21 +113,21 @@ export class Recursors {
       return await new Promise<Buffer>((resolve, reject) => {
         deadline = this.#platform.clock.after(timeoutMs, () => reject(new Error(`no answer in ${timeoutMs} ms`)));
         const reader = new MessageReader();
-        const hear = (bytes: Buffer): void => {
+        const onData = (bytes: Buffer): void => {
           reader.push(bytes);
           const message = reader.next();
           if (message === undefined) return;
-          if (answers(message, asked)) resolve(message);
-          else reject(new Error("an answer to another question"));
+          if (isResponseTo(message, asked)) resolve(message);
+          else reject(new Error("response does not match the query"));
         };
-        const handlers = { onData: hear, onClose: (error: Error | undefined) => reject(error ?? new Error("EOF")) };
+        const handlers = { onData, onClose: (error: Error | undefined) => reject(error ?? new Error("EOF")) };
         const address = host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
         this.#platform.network
           .connect(address, () => handlers, timeoutMs)
           .then((opened) => {
             connection = opened;
             if (over) opened.destroy();
-            else opened.write(framed(asked));
+            else opened.write(frameDnsMessage(asked));
           }, reject);
       });
     } finally {
@@ -131,8 +138,8 @@ export class Recursors {
   }
 }
 
-/** Whether a message answers a question: the same id, the same name, type and class. */
-function answers(bytes: Buffer, asked: Buffer): boolean {
+/** Returns whether a message is the response to a query, with the same ID, name, type and class. */
+function isResponseTo(bytes: Buffer, asked: Buffer): boolean {
   if (bytes.length < 12 || bytes.readUInt16BE(0) !== asked.readUInt16BE(0) || (bytes.readUInt16BE(2) & 0x8000) === 0) return false;
   const end = questionEnd(asked);
   return (
@@ -140,7 +147,7 @@ function answers(bytes: Buffer, asked: Buffer): boolean {
   );
 }
 
-/** Where the question of a message that was read before ends. */
+/** Returns the end offset of the question section in a validated message. */
 function questionEnd(asked: Buffer): number {
   let at = 12;
   for (let length = asked[at] ?? 0; length > 0; length = asked[at] ?? 0) at += length + 1;
@@ -151,18 +158,18 @@ function isTruncated(answer: Buffer): boolean {
   return ((answer[2] ?? 0) & 0x02) !== 0;
 }
 
-/** What another server said, as far as it can be read. */
-function decoded(answer: Buffer): readonly DnsRecord[] {
+/** Decodes the supported records of a recursor's response. */
+function decodeRecords(answer: Buffer): readonly DnsRecord[] {
   let records: readonly Answer[];
   try {
     records = dnsPacket.decode(answer).answers ?? [];
   } catch {
-    return []; // a broken answer tells nothing, which is what the client is told
+    return []; // treat a malformed response as empty
   }
-  return records.flatMap((record) => known(record) ?? []);
+  return records.flatMap((record) => toDnsRecord(record) ?? []);
 }
 
-function known(record: Answer): DnsRecord | undefined {
+function toDnsRecord(record: Answer): DnsRecord | undefined {
   if (record.type === "A" || record.type === "AAAA") return addressRecord(record.name, record.data, record.ttl ?? 0);
-  return record.type === "CNAME" ? aliasRecord(record.name, record.data, record.ttl ?? 0) : undefined;
+  return record.type === "CNAME" ? cnameRecord(record.name, record.data, record.ttl ?? 0) : undefined;
 }

@@ -2,7 +2,7 @@ import { OPTION_SUBNET, RCODE, type ReplyCode, TYPE } from "./codes.ts";
 import type { Edns, Head, Question } from "./question.ts";
 import type { DnsRecord } from "./records.ts";
 
-/** An answer before it becomes bytes. */
+/** A DNS response before encoding. */
 export interface Reply {
   readonly head: Head;
   code: ReplyCode;
@@ -12,21 +12,23 @@ export interface Reply {
   answers: readonly DnsRecord[];
   authorities: readonly DnsRecord[];
   additionals: readonly DnsRecord[];
-  /** What is said by EDNS, to who spoke it. */
+  /** The OPT record, present only if the query had one. */
   edns: EdnsReply | undefined;
-  /** Whether it is of use to any client: then its subnet's scope is 0. RFC 7871 §7.2.1. */
+  /**
+   * Whether the response is valid for all clients, so that its subnet scope is 0 (RFC 7871 §7.2.1).
+   */
   forEverybody: boolean;
-  /** Another one would do as well: chance chose which records are in it, or their order. */
-  byChance: boolean;
+  /** Whether the records were selected or ordered at random. */
+  randomized: boolean;
 }
 
 export interface EdnsReply {
   readonly size: number;
-  /** The whole option, empty when the client sent none. */
+  /** The encoded client subnet option, or empty if the client sent none. */
   readonly option: Uint8Array;
 }
 
-/** An empty answer that nobody has authority for. */
+/** Creates an empty, non-authoritative reply. */
 export function emptyReply(head: Head, code: ReplyCode = RCODE.noError): Reply {
   return {
     head,
@@ -39,23 +41,23 @@ export function emptyReply(head: Head, code: ReplyCode = RCODE.noError): Reply {
     additionals: [],
     edns: undefined,
     forEverybody: true,
-    byChance: false,
+    randomized: false,
   };
 }
 
-/** The client's own size comes back, and its subnet with the part of it that the answer is for. */
+/** Builds the OPT record, echoing the client's buffer size and subnet with the response's scope. */
 export function ednsReply({ edns }: Pick<Question, "edns">, { code, forEverybody }: Pick<Reply, "code" | "forEverybody">): EdnsReply | undefined {
   if (edns === undefined) return undefined;
   const global = forEverybody || (code !== RCODE.noError && code !== RCODE.formatError);
   return { size: edns.size, option: subnetOption(edns, global) };
 }
 
-/** Bytes that EDNS takes in an answer to this question. */
+/** Returns the size of the OPT record in the response to this query. */
 export function ednsBytes({ edns }: Pick<Question, "edns">): number {
   return edns === undefined ? 0 : OPT_BYTES + subnetOption(edns, true).length;
 }
 
-/** An OPT record without options: root name, type, class, ttl, length. */
+/** Size of an OPT record without options: root name, type, class, TTL and length. */
 export const OPT_BYTES = 11;
 
 function subnetOption({ subnet }: Edns, global: boolean): Uint8Array {
@@ -74,7 +76,7 @@ function subnetOption({ subnet }: Edns, global: boolean): Uint8Array {
   return option;
 }
 
-/** Whether a record can be part of an answer to a question for addresses. */
+/** Returns whether the record is A or AAAA. */
 export function isAddress({ type }: DnsRecord): boolean {
   return type === TYPE.A || type === TYPE.AAAA;
 }

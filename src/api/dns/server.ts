@@ -1,63 +1,66 @@
 import type { Network, Platform } from "../../lib/platform/index.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { ClientNames } from "./client-names.ts";
-import { Finder } from "./finder.ts";
-import { dnsMeters } from "./meters.ts";
-import type { Asked, Cached, LocalReads } from "./ports.ts";
+import { LookupResolver } from "./lookup-resolver.ts";
+import { createDnsMetrics } from "./metrics.ts";
+import type { DnsRpcBackend, DnsAgentCache, LocalReads } from "./interfaces.ts";
 import { Recursors } from "./recursors.ts";
 import { Responder } from "./responder.ts";
-import type { DnsPlace, DnsSettings } from "./settings.ts";
-import { type ConnectionCounts, openTcpDoor } from "./tcp-listener.ts";
-import { Turns } from "./turns.ts";
-import { openUdpDoor } from "./udp-listener.ts";
+import type { DnsIdentity, DnsSettings } from "./settings.ts";
+import { type ConnectionCounts, listenDnsTcp } from "./tcp-listener.ts";
+import { DnsTimeSlicer } from "./time-slicer.ts";
+import { listenDnsUdp } from "./udp-listener.ts";
 
 export interface DnsOptions {
-  readonly place: DnsPlace;
+  readonly identity: DnsIdentity;
   readonly settings: DnsSettings;
-  /** `ip:port` each, for UDP and TCP. */
+  /** Addresses to listen on for both UDP and TCP, as `ip:port`. */
   readonly listenAddresses: readonly string[];
-  /** State of this process; `undefined`: it has none. */
+  /** Local server state, or `undefined` on a client agent. */
   readonly local: LocalReads | undefined;
-  readonly backend: Asked;
-  readonly cache: Cached | undefined;
+  readonly backend: DnsRpcBackend;
+  readonly cache: DnsAgentCache | undefined;
   readonly platform: Platform;
-  /** Where the addresses are, if that is another network than this process's. */
+  /** Network to listen on, if different from the process's own. */
   readonly listenOn?: Network;
   readonly clientNames?: ClientNames;
 }
 
-/** DNS, running. */
+/** A running DNS server. */
 export interface DnsServer extends AsyncDisposable {
-  /** `ip:port` as bound, the port never 0. */
+  /** The bound `ip:port` addresses, with ephemeral ports resolved. */
   readonly addresses: readonly string[];
-  /** From now on these settings hold. */
+  /** Applies new settings. */
   configure(settings: DnsSettings): void;
   /** Discards cached responses and lookups, for example after the default token has changed. */
   clearCache(): void;
 }
 
-/** Opens UDP and TCP at each address. Rejects with `unavailable` when one is taken, and leaves nothing open then. */
+/**
+ * Listens on UDP and TCP at each address. If one is in use, closes all listeners and rejects with
+ * `unavailable`.
+ */
 export async function startDns(options: DnsOptions): Promise<DnsServer> {
-  const { place, settings, listenAddresses, local, backend, cache, platform } = options;
+  const { identity, settings, listenAddresses, local, backend, cache, platform } = options;
   const logger = platform.log.logger.named("dns");
-  const meters = dnsMeters(platform.metrics, place.nodeName);
-  const recursors = new Recursors(platform, meters, logger);
-  const finder = new Finder({ place, local, backend, cache, recursors, meters, logger, clock: platform.clock });
-  const responder = new Responder({ place, settings, finder, recursors, clientNames: options.clientNames, platform, meters, logger });
+  const metrics = createDnsMetrics(platform.metrics, identity.nodeName);
+  const recursors = new Recursors(platform, metrics, logger);
+  const resolver = new LookupResolver({ identity, local, backend, cache, recursors, metrics, logger, clock: platform.clock });
+  const responder = new Responder({ identity, settings, resolver, recursors, clientNames: options.clientNames, platform, metrics, logger });
   const scope = new Scope();
   const clearCache = (): void => {
     responder.clearCache();
-    finder.clearCache();
+    resolver.clearCache();
   };
   scope.defer(clearCache);
   const { clock } = platform;
   const network = options.listenOn ?? platform.network;
-  const connectionCounts: ConnectionCounts = { open: 0, turns: new Turns(clock) };
+  const connectionCounts: ConnectionCounts = { open: 0, timeSlicer: new DnsTimeSlicer(clock) };
   const addresses: string[] = [];
   try {
     for (const address of listenAddresses) {
-      const listener = scope.use(await openTcpDoor(address, { network, responder, meters, clock, connectionCounts }));
-      scope.use(await openUdpDoor(listener.address, { network, responder, meters }));
+      const listener = scope.use(await listenDnsTcp(address, { network, responder, metrics, clock, connectionCounts }));
+      scope.use(await listenDnsUdp(listener.address, { network, responder, metrics }));
       addresses.push(listener.address);
       logger.info("Started DNS server", { address: listener.address });
     }

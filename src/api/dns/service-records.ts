@@ -1,139 +1,150 @@
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import type { CheckedInstance } from "../../model/index.ts";
 import { nodeAddress, serviceAddress, servicePort } from "./addresses.ts";
-import type { Answering, AnswerSteps } from "./answer-steps.ts";
+import type { ResolveContext, AnswerSteps } from "./answer-steps.ts";
 import { TYPE } from "./codes.ts";
-import { recordsWorthMaking } from "./cut.ts";
+import { maxUsefulRecords } from "./truncate.ts";
 import { ipBytes } from "./ip.ts";
 import { ALIAS_RECORDS_MAX } from "./limits.ts";
-import { answers, metaRecords, withoutDot } from "./node-records.ts";
+import { matchesQueryType, metaRecords, stripTrailingDot } from "./node-records.ts";
 import type { Question } from "./question.ts";
-import { addressRecord, aliasRecord, type DnsRecord } from "./records.ts";
+import { addressRecord, cnameRecord, type DnsRecord } from "./records.ts";
 
-/** What a list of instances gives: answers, and for SRV the addresses behind them. */
+/** The records for a list of instances: answers and, for SRV, the targets' addresses. */
 export interface ServiceAnswer {
   readonly answers: readonly DnsRecord[];
   readonly additionals: readonly DnsRecord[];
 }
 
-interface Part {
+interface InstanceRecords {
   readonly answers: readonly DnsRecord[];
   readonly additionals: readonly DnsRecord[];
 }
 
-const NOTHING: Part = { answers: [], additionals: [] };
+const NO_RECORDS: InstanceRecords = { answers: [], additionals: [] };
 
-/** Instances without critical checks; with `onlyPassing` those with checks that pass and no others. */
-export function healthy(instances: readonly CheckedInstance[], onlyPassing: boolean): readonly CheckedInstance[] {
+/**
+ * Returns the instances without critical checks. With `onlyPassing`, all checks must be passing.
+ */
+export function filterHealthy(instances: readonly CheckedInstance[], onlyPassing: boolean): readonly CheckedInstance[] {
   return instances.filter(({ checks }) => checks.every(({ status }) => status !== "critical" && (!onlyPassing || status === "passing")));
 }
 
-/** Instances in this order as records. Each place is named once; aliases only where nothing has an address. */
-export function* serviceRecords(instances: readonly CheckedInstance[], question: Question, ttl: number, how: Answering): AnswerSteps<ServiceAnswer> {
-  return yield* question.type === TYPE.SRV ? places(instances, question, ttl, how) : addressesOf(instances, question, ttl, how);
+/**
+ * Converts instances to deduplicated records, preserving order. Uses a CNAME only if no instance
+ * has an IP address.
+ */
+export function* serviceRecords(instances: readonly CheckedInstance[], question: Question, ttl: number, context: ResolveContext): AnswerSteps<ServiceAnswer> {
+  return yield* question.type === TYPE.SRV ? buildSrvRecords(instances, question, ttl, context) : buildAddressRecords(instances, question, ttl, context);
 }
 
-function* addressesOf(instances: readonly CheckedInstance[], question: Question, ttl: number, how: Answering): AnswerSteps<ServiceAnswer> {
-  const limit = how.settings.aRecordLimit;
-  const most = recordsWorthMaking(question, how.transport);
+function* buildAddressRecords(instances: readonly CheckedInstance[], question: Question, ttl: number, context: ResolveContext): AnswerSteps<ServiceAnswer> {
+  const limit = context.settings.aRecordLimit;
+  const maxRecords = maxUsefulRecords(question, context.transport);
   const seen = new Set<string | number>();
   const found: DnsRecord[] = [];
   let alias: readonly DnsRecord[] = [];
   let count = 0;
   for (const instance of instances) {
-    const { answers: records } = directPart(instance, question, ttl, how) ?? (yield* followedPart(instance, question, ttl, how));
+    const { answers: records } = buildDirectRecords(instance, question, ttl, context) ?? (yield* buildAliasedRecords(instance, question, ttl, context));
     const [first] = records;
     if (first === undefined) continue;
     if (first.type === TYPE.CNAME) {
       if (alias.length === 0) alias = records;
       continue;
     }
-    const place = placeOf(first);
+    const place = getAddressKey(first);
     if (seen.has(place)) continue;
     seen.add(place);
     found.push(...records);
-    if (++count === limit || found.length >= most) break;
+    if (++count === limit || found.length >= maxRecords) break;
   }
   return { answers: found.length > 0 ? found : alias, additionals: [] };
 }
 
-/** What two records with one address have in common. */
-function placeOf({ data }: DnsRecord): string | number {
+/** Returns a deduplication key for an address record. */
+function getAddressKey({ data }: DnsRecord): string | number {
   if (data.kind !== "bytes") return "";
   const bytes = Buffer.from(data.bytes.buffer, data.bytes.byteOffset, data.bytes.length);
   return bytes.length === 4 ? bytes.readUInt32BE(0) : bytes.toString("latin1");
 }
 
-function* places(instances: readonly CheckedInstance[], question: Question, ttl: number, how: Answering): AnswerSteps<ServiceAnswer> {
+function* buildSrvRecords(instances: readonly CheckedInstance[], question: Question, ttl: number, context: ResolveContext): AnswerSteps<ServiceAnswer> {
   const seen = new Set<string>();
   const found: DnsRecord[] = [];
   const additionals: DnsRecord[] = [];
-  const most = recordsWorthMaking(question, how.transport);
+  const maxRecords = maxUsefulRecords(question, context.transport);
   for (const instance of instances) {
-    if (found.length >= most) break;
+    if (found.length >= maxRecords) break;
     const { node, service } = instance;
     const place = `${node.node}:${service.address}:${service.port}`;
     if (seen.has(place)) continue;
     seen.add(place);
-    const part = directPart(instance, question, ttl, how) ?? (yield* followedPart(instance, question, ttl, how));
+    const part = buildDirectRecords(instance, question, ttl, context) ?? (yield* buildAliasedRecords(instance, question, ttl, context));
     found.push(...part.answers);
     additionals.push(...part.additionals);
-    if (how.settings.nodeMetaTxt) additionals.push(...metaRecords(node, nodeName(instance, how), ttl));
+    if (context.settings.nodeMetaTxt) additionals.push(...metaRecords(node, nodeName(instance, context), ttl));
   }
   return { answers: found, additionals };
 }
 
-/** What an instance gives by an IP address, of its own or of its node; `undefined` when a name has to be followed. */
-function directPart(instance: CheckedInstance, question: Question, ttl: number, how: Answering): Part | undefined {
+/**
+ * Returns the records for an instance's or its node's IP address, or `undefined` if a host name
+ * must be resolved.
+ */
+function buildDirectRecords(instance: CheckedInstance, question: Question, ttl: number, context: ResolveContext): InstanceRecords | undefined {
   const { node, service } = instance;
-  const own = serviceAddress(service, question.type, node.datacenter, how.place);
-  const outer = nodeAddress(node, question.type, node.datacenter, how.place);
-  if (own === "" && outer === "") return NOTHING;
-  if (own !== "" && ipBytes(own) !== undefined) return byIp(own, instance, question, ttl, how);
+  const own = serviceAddress(service, question.type, node.datacenter, context.identity);
+  const outer = nodeAddress(node, question.type, node.datacenter, context.identity);
+  if (own === "" && outer === "") return NO_RECORDS;
+  if (own !== "" && ipBytes(own) !== undefined) return recordsForIp(own, instance, question, ttl, context);
   if (!(ipBytes(outer) !== undefined)) return undefined;
-  if (own === "") return outer === node.address ? byNode(outer, instance, question, ttl, how) : byIp(outer, instance, question, ttl, how);
-  // A service that gives its own name for an address would lead back to itself.
-  return withoutDot(own).toLowerCase() === question.name.toLowerCase() ? byNode(outer, instance, question, ttl, how) : undefined;
+  if (own === "") return outer === node.address ? recordsForNode(outer, instance, question, ttl, context) : recordsForIp(outer, instance, question, ttl, context);
+  // Use the node's address if the service's address is its own name, which would cause a loop.
+  return stripTrailingDot(own).toLowerCase() === question.name.toLowerCase() ? recordsForNode(outer, instance, question, ttl, context) : undefined;
 }
 
-function byNode(ip: string, instance: CheckedInstance, question: Question, ttl: number, how: Answering): Part {
+function recordsForNode(ip: string, instance: CheckedInstance, question: Question, ttl: number, context: ResolveContext): InstanceRecords {
   const { type, name } = question;
-  const target = type === TYPE.SRV ? nodeName(instance, how) : name;
+  const target = type === TYPE.SRV ? nodeName(instance, context) : name;
   const record = addressRecord(target, ip, ttl);
-  const records = record === undefined || !answers(record, type) ? [] : [record];
-  return type === TYPE.SRV ? { answers: [srv(instance, question, target, ttl, how)], additionals: records } : { answers: records, additionals: [] };
+  const records = record === undefined || !matchesQueryType(record, type) ? [] : [record];
+  return type === TYPE.SRV ? { answers: [srv(instance, question, target, ttl, context)], additionals: records } : { answers: records, additionals: [] };
 }
 
-function byIp(ip: string, instance: CheckedInstance, question: Question, ttl: number, how: Answering): Part {
+function recordsForIp(ip: string, instance: CheckedInstance, question: Question, ttl: number, context: ResolveContext): InstanceRecords {
   const { type, name } = question;
   if (type !== TYPE.SRV) {
     const record = addressRecord(name, ip, ttl);
-    return record === undefined || !answers(record, type) ? NOTHING : { answers: [record], additionals: [] };
+    return record === undefined || !matchesQueryType(record, type) ? NO_RECORDS : { answers: [record], additionals: [] };
   }
-  const target = `${ipBytes(ip)?.toString("hex") ?? ""}.addr.${instance.node.datacenter}.${how.place.domain}`;
+  const target = `${ipBytes(ip)?.toString("hex") ?? ""}.addr.${instance.node.datacenter}.${context.identity.domain}`;
   const record = addressRecord(target, ip, ttl);
-  return record === undefined ? NOTHING : { answers: [srv(instance, question, target, ttl, how)], additionals: [record] };
+  return record === undefined ? NO_RECORDS : { answers: [srv(instance, question, target, ttl, context)], additionals: [record] };
 }
 
-/** What an instance gives by a name that stands where an address should. */
-function* followedPart(instance: CheckedInstance, question: Question, ttl: number, how: Answering): AnswerSteps<Part> {
+/** Returns the records for an instance whose address is a host name. */
+function* buildAliasedRecords(instance: CheckedInstance, question: Question, ttl: number, context: ResolveContext): AnswerSteps<InstanceRecords> {
   const { node, service } = instance;
   const { datacenter } = node;
-  const target = withoutDot(serviceAddress(service, question.type, datacenter, how.place) || nodeAddress(node, question.type, datacenter, how.place));
-  const followed = (yield* how.follow(target)).filter(({ type }) => type === TYPE.CNAME || type === TYPE.A || type === TYPE.AAAA);
+  const target = stripTrailingDot(serviceAddress(service, question.type, datacenter, context.identity) || nodeAddress(node, question.type, datacenter, context.identity));
+  const followed = (yield* context.follow(target)).filter(({ type }) => type === TYPE.CNAME || type === TYPE.A || type === TYPE.AAAA);
   const taken = followed.slice(0, question.edns === undefined ? ALIAS_RECORDS_MAX : followed.length).map((record) => ({ ...STABLE_SHAPE, ...record, ttl }));
-  if (question.type === TYPE.SRV) return { answers: [srv(instance, question, target, ttl, how)], additionals: taken };
-  return { answers: [aliasRecord(question.name, target, ttl), ...taken], additionals: [] };
+  if (question.type === TYPE.SRV) return { answers: [srv(instance, question, target, ttl, context)], additionals: taken };
+  return { answers: [cnameRecord(question.name, target, ttl), ...taken], additionals: [] };
 }
 
-function srv(instance: CheckedInstance, { name }: Question, target: string, ttl: number, how: Answering): DnsRecord {
+function srv(instance: CheckedInstance, { name }: Question, target: string, ttl: number, context: ResolveContext): DnsRecord {
   const { node, service } = instance;
-  const port = servicePort(service, node.datacenter, how.place) & 0xffff;
-  return { name, type: TYPE.SRV, ttl, data: { kind: "srv", priority: 1, weight: weightOf(instance), port, target } };
+  const port = servicePort(service, node.datacenter, context.identity) & 0xffff;
+  return { name, type: TYPE.SRV, ttl, data: { kind: "srv", priority: 1, weight: getSrvWeight(instance), port, target } };
 }
 
-/** By how the checks of the instance stand; one in maintenance or critical has none. */
-function weightOf({ service, checks }: CheckedInstance): number {
+/**
+ * Returns the SRV weight for the instance's health status, or 0 if it is critical or in
+ * maintenance.
+ */
+function getSrvWeight({ service, checks }: CheckedInstance): number {
   const { passing, warning } = service.weights;
   const own = checks.filter(({ serviceName }) => serviceName === "" || serviceName === service.service);
   if (own.some(({ status, checkId }) => status === "critical" || checkId === "_node_maintenance" || checkId.startsWith("_service_maintenance:"))) return 0;
@@ -141,6 +152,6 @@ function weightOf({ service, checks }: CheckedInstance): number {
   return Math.min(0xffff, Math.max(0, weight));
 }
 
-function nodeName({ node }: CheckedInstance, { place }: Answering): string {
+function nodeName({ node }: CheckedInstance, { identity: place }: ResolveContext): string {
   return `${node.node}.node.${node.datacenter}.${place.domain}`;
 }

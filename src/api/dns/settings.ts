@@ -1,43 +1,49 @@
-/** What the configuration says of DNS. Durations in seconds where the wire has them so, else in milliseconds. Consul configuration docs, `dns_config`. */
+/**
+ * Settings from `dns_config`. Durations sent on the wire are in seconds; others are in
+ * milliseconds.
+ */
 export interface DnsSettings {
   readonly allowStale: boolean;
-  /** An answer older than this is asked of the leader instead; milliseconds. */
+  /** Query the leader instead if the local state is staler than this. */
   readonly maxStaleMs: number;
   readonly nodeTtlS: number;
-  /** By name of service; a key that ends in `*` stands for all that begin so, the longest one counts, a whole name before them. */
+  /**
+   * TTL by service name. A key ending in `*` matches by prefix. An exact match wins, then the
+   * longest prefix.
+   */
   readonly serviceTtlS: Readonly<Record<string, number>>;
   readonly onlyPassing: boolean;
   readonly enableTruncate: boolean;
   readonly disableCompression: boolean;
-  /** Addresses in answers to A, AAAA and ANY; 0: all. */
+  /** Maximum addresses in A, AAAA and ANY responses, or 0 for no limit. */
   readonly aRecordLimit: number;
   readonly udpAnswerLimit: number;
-  /** Meta of nodes as TXT records beside addresses. */
+  /** Whether to add node metadata as additional TXT records. */
   readonly nodeMetaTxt: boolean;
   readonly soa: { readonly refresh: number; readonly retry: number; readonly expire: number; readonly minTtl: number };
-  /** Answer from the agent's cache, if it is no older than `cacheMaxAgeMs` (0: however old). */
+  /** Whether to use the agent cache, for entries up to `cacheMaxAgeMs` old (0 for no limit). */
   readonly useCache: boolean;
   readonly cacheMaxAgeMs: number;
-  /** `ip:port`, in the order in which they are asked. */
+  /** Upstream servers as `ip:port`, tried in order. */
   readonly recursors: readonly string[];
   readonly recursorTimeoutMs: number;
 }
 
-/** Who answers, and for which names: these stay as they are while the agent runs. */
-export interface DnsPlace {
-  /** Lower case, without the dot at the end. */
+/** The DNS server's node, datacenter and domains. These cannot be reloaded. */
+export interface DnsIdentity {
+  /** Lowercase, without the trailing dot. */
   readonly domain: string;
-  /** Likewise; empty: none. */
+  /** Same format as `domain`, or empty if unset. */
   readonly altDomain: string;
   readonly datacenter: string;
   readonly nodeName: string;
-  /** Nodes and services of other datacenters are given by their WAN addresses. `translate_wan_addrs`. */
+  /** Whether to return WAN addresses for other datacenters (`translate_wan_addrs`). */
   readonly translateWanAddrs: boolean;
 }
 
-/** Seconds for which answers about this service may be kept. */
+/** Returns the TTL for a service's records, in seconds. */
 export function serviceTtl({ serviceTtlS }: Pick<DnsSettings, "serviceTtlS">, service: string): number {
-  // only its own keys: a service may be called "constructor"
+  // Check own properties only: a service may be named "constructor".
   if (Object.hasOwn(serviceTtlS, service) && !service.endsWith("*")) return serviceTtlS[service] ?? 0;
   let longest = -1;
   let ttl = 0;

@@ -1,84 +1,88 @@
 import { type Clock, type Connection, type ConnectionHandlers, type Listener, parseAddress } from "../../lib/platform/index.ts";
-import { framed, MessageReader } from "./frames.ts";
+import { frameDnsMessage, MessageReader } from "./frames.ts";
 import { CONNECTION_IDLE_MS, CONNECTIONS_MAX, UNSENT_MAX_BYTES } from "./limits.ts";
 import type { Client, Response } from "./responder.ts";
-import type { Turns } from "./turns.ts";
+import type { DnsTimeSlicer } from "./time-slicer.ts";
 import type { ListenerOptions } from "./udp-listener.ts";
 
-/** Connections of all listeners of an agent. */
+/** Connection state shared by all of an agent's TCP listeners. */
 export interface ConnectionCounts {
   open: number;
-  readonly turns: Turns;
+  readonly timeSlicer: DnsTimeSlicer;
 }
 
-/** Answers messages on the connections to one address. RFC 7766: many on one connection, answered as they are ready. */
-export function openTcpDoor(
+/** Starts a DNS listener on TCP. Supports pipelined queries (RFC 7766). */
+export function listenDnsTcp(
   address: string,
-  parts: ListenerOptions & { readonly clock: Clock; readonly connectionCounts: ConnectionCounts },
+  options: ListenerOptions & { readonly clock: Clock; readonly connectionCounts: ConnectionCounts },
 ): Promise<Listener> {
-  return parts.network.listen(address, (connection) => {
-    const { connectionCounts, meters } = parts;
+  return options.network.listen(address, (connection) => {
+    const { connectionCounts, metrics: meters } = options;
     if (connectionCounts.open >= CONNECTIONS_MAX) {
       meters.dropped.add(1);
       connection.destroy();
       return { onData: () => {}, onClose: () => {} };
     }
     connectionCounts.open += 1;
-    return new Conversation(connection, parts);
+    return new DnsConnection(connection, options);
   });
 }
 
 /**
- * One client's connection: its messages are answered one after the other, as many in a turn of the loop as time allows, and it is read no further
- * while some wait, or while it takes no answers. Closed when nothing moves.
+ * Handles one TCP connection. Processes queries sequentially within the shared time slice, and
+ * pauses reading while queries are pending or the client is not reading responses. Closes the
+ * connection when idle.
  */
-class Conversation implements ConnectionHandlers {
+class DnsConnection implements ConnectionHandlers {
   readonly #connection: Connection;
-  readonly #with: ListenerOptions & { readonly clock: Clock; readonly connectionCounts: ConnectionCounts };
+  readonly #options: ListenerOptions & { readonly clock: Clock; readonly connectionCounts: ConnectionCounts };
   readonly #client: Client;
   readonly #reader = new MessageReader();
   #working = false;
   #closed = false;
-  /** The client has said all it wants to know (RFC 7766 §6.2.4). */
+  /** Whether the client has half-closed the connection (RFC 7766 §6.2.4). */
   #ended = false;
   #idle: Disposable;
-  /** Whether a message was answered since the clock was last set. */
-  #moved = false;
+  /** Whether a response was sent since the idle timer was last set. */
+  #madeProgress = false;
 
-  constructor(connection: Connection, parts: ListenerOptions & { readonly clock: Clock; readonly connectionCounts: ConnectionCounts }) {
+  constructor(connection: Connection, options: ListenerOptions & { readonly clock: Clock; readonly connectionCounts: ConnectionCounts }) {
     this.#connection = connection;
-    this.#with = parts;
+    this.#options = options;
     this.#client = { transport: "tcp", ip: parseAddress(connection.remote).host };
     this.#idle = this.#watchIdle();
   }
 
   onData(bytes: Buffer): void {
     this.#reader.push(bytes);
-    this.#work();
+    this.#processQueries();
   }
 
   onDrain(): void {
-    this.#work();
+    this.#processQueries();
   }
 
   onEnd(): void {
     this.#ended = true;
-    this.#work();
+    this.#processQueries();
   }
 
   onClose(): void {
     this.#closed = true;
     this.#idle[Symbol.dispose]();
-    this.#with.connectionCounts.open -= 1;
+    this.#options.connectionCounts.open -= 1;
   }
 
-  /** Answers what has come, until something has to be waited for: a lookup, the client, or the others' turn. */
-  #work(): void {
+  /**
+   * Processes buffered queries until blocked by a lookup, backpressure or the end of the time
+   * slice.
+   */
+  #processQueries(): void {
     if (this.#working || this.#closed) return;
-    const { connectionCounts, responder } = this.#with;
+    const { connectionCounts, responder } = this.#options;
     for (;;) {
       if (this.#connection.buffered > UNSENT_MAX_BYTES) return this.#connection.pause(); // until onDrain
-      if (!connectionCounts.turns.hasTime()) return this.#later();
+      if (!connectionCounts.timeSlicer.hasTime()) return this.#resumeNextTick();
       const message = this.#reader.next();
       if (message === undefined) return this.#ended ? this.#connection.end() : this.#connection.resume();
       const response = responder.respond(message, this.#client);
@@ -92,35 +96,38 @@ class Conversation implements ConnectionHandlers {
     this.#connection.pause();
     const done = (late: Response): void => {
       this.#send(late);
-      this.#later();
+      this.#resumeNextTick();
     };
     response.then(done, () => done(undefined));
   }
 
-  /** Goes on in another turn of the loop, and is read no further until then. */
-  #later(): void {
+  /** Pauses reading and resumes processing in the next event-loop tick. */
+  #resumeNextTick(): void {
     this.#working = true;
     this.#connection.pause();
-    this.#with.connectionCounts.turns.later(() => {
+    this.#options.connectionCounts.timeSlicer.defer(() => {
       this.#working = false;
-      this.#work();
+      this.#processQueries();
     });
   }
 
   #send(response: Response): void {
     if (response === undefined || this.#closed) return;
-    this.#moved = true;
-    this.#connection.write(framed(response));
+    this.#madeProgress = true;
+    this.#connection.write(frameDnsMessage(response));
   }
 
-  /** Whoever sends a byte now and then, or takes none, is not kept for it. */
+  /**
+   * Starts the idle timer. Only responses count as activity, so a slow client cannot hold the
+   * connection open.
+   */
   #watchIdle(): Disposable {
-    return this.#with.clock.after(CONNECTION_IDLE_MS, () => {
-      if (!this.#moved && !this.#working) {
+    return this.#options.clock.after(CONNECTION_IDLE_MS, () => {
+      if (!this.#madeProgress && !this.#working) {
         this.#connection.destroy();
         return;
       }
-      this.#moved = false;
+      this.#madeProgress = false;
       this.#idle = this.#watchIdle();
     });
   }

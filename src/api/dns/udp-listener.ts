@@ -1,10 +1,10 @@
 import type { DatagramHandlers, DatagramSocket, Network } from "../../lib/platform/index.ts";
 import { PENDING_MAX } from "./limits.ts";
-import type { DnsMeters } from "./meters.ts";
+import type { DnsMetrics } from "./metrics.ts";
 import type { Responder, Response } from "./responder.ts";
 
-/** Answers datagrams at one address. What must wait for a lookup waits; beyond a bound new questions are dropped. */
-export async function openUdpDoor(address: string, { network, responder, meters }: ListenerOptions): Promise<DatagramSocket> {
+/** Starts a DNS listener on UDP. Drops new queries while too many are waiting for lookups. */
+export async function listenDnsUdp(address: string, { network, responder, metrics: meters }: ListenerOptions): Promise<DatagramSocket> {
   let pending = 0;
   const handlers: DatagramHandlers = {
     onMessage: (bytes, from) => {
@@ -30,9 +30,8 @@ export async function openUdpDoor(address: string, { network, responder, meters 
   return socket;
 }
 
-/** What a listener needs. */
 export interface ListenerOptions {
   readonly network: Network;
   readonly responder: Responder;
-  readonly meters: DnsMeters;
+  readonly metrics: DnsMetrics;
 }

@@ -1,18 +1,18 @@
 import { LABEL_MAX_BYTES, NAME_MAX_BYTES, WIRE_NAMES_MAX } from "./limits.ts";
 
-/** A name as messages have it, with what is needed to point into it. */
+/** A name in wire format, with its suffixes for name compression. */
 export interface WireName {
-  /** Its labels, without the root at the end. */
+  /** The labels, without the terminating root label. */
   readonly bytes: Uint8Array;
-  /** The name and every end of it, as text. */
-  readonly ends: readonly string[];
-  /** Where each of them begins in `bytes`. */
+  /** The name and each of its suffixes, as text. */
+  readonly suffixes: readonly string[];
+  /** Offset of each suffix in `bytes`. */
   readonly offsets: readonly number[];
 }
 
 /**
- * Whether a name stands in a message as in its text, each dot the length of what follows it: ASCII without escapes, labels of 1 to 63 bytes, 255 in all.
- * RFC 1035 §3.1.
+ * Returns whether a name can be encoded by replacing dots with length bytes: unescaped ASCII,
+ * labels of 1 to 63 bytes, and at most 255 bytes in total (RFC 1035 §3.1).
  */
 export function isPlainName(name: string): boolean {
   if (name.length > NAME_MAX_BYTES - 2) return false;
@@ -33,22 +33,25 @@ export function isPlainName(name: string): boolean {
 const DOT = 0x2e;
 const BACKSLASH = 0x5c;
 
-/** As text a byte takes four characters at most (`\255`): what is longer can be no name, and is not remembered. */
+/**
+ * An escaped byte takes at most four characters (`\255`), so longer text cannot be a valid name and
+ * is not cached.
+ */
 const TEXT_MAX_LENGTH = 4 * NAME_MAX_BYTES;
 
-const known = new Map<string, WireName | undefined>();
+const cache = new Map<string, WireName | undefined>();
 
 /**
- * A name in wire form; `undefined` when it cannot stand in a message (labels have 1 to 63 bytes, a name 255): the catalog takes names that DNS does not.
- * Names come again and again, so the last some thousand are remembered.
+ * Converts a name to wire format, caching recent results. Returns `undefined` if it violates DNS
+ * length limits (1 to 63 bytes per label, 255 in total), which the catalog does not enforce.
  */
 export function wireName(name: string): WireName | undefined {
   if (name.length > TEXT_MAX_LENGTH) return undefined;
-  const remembered = known.get(name);
-  if (remembered !== undefined || known.has(name)) return remembered;
-  if (known.size >= WIRE_NAMES_MAX) known.clear();
+  const cached = cache.get(name);
+  if (cached !== undefined || cache.has(name)) return cached;
+  if (cache.size >= WIRE_NAMES_MAX) cache.clear();
   const made = makeWireName(name);
-  known.set(name, made);
+  cache.set(name, made);
   return made;
 }
 
@@ -67,10 +70,10 @@ function makeWireName(name: string): WireName | undefined {
     total += label.length + 1;
     rest = rest.slice(end + 1);
   }
-  return total + 1 > NAME_MAX_BYTES ? undefined : { bytes: Buffer.concat(parts), ends, offsets };
+  return total + 1 > NAME_MAX_BYTES ? undefined : { bytes: Buffer.concat(parts), suffixes: ends, offsets };
 }
 
-/** Where the first label ends: at a dot that is not escaped. */
+/** Returns the offset of the first unescaped dot, or the length of the name. */
 function labelEnd(name: string): number {
   for (let at = 0; at < name.length; at++) {
     if (name[at] === ".") return at;

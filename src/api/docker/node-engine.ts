@@ -1,4 +1,4 @@
-import { Engine, type EngineAddress, engineOf } from "../../lib/docker-client/index.ts";
+import { Engine, type EngineAddress, parseDockerHost } from "../../lib/docker-client/index.ts";
 import type { Clock } from "../../lib/platform/index.ts";
 import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
 import { isJsonObject } from "../../lib/util/json.ts";
@@ -22,7 +22,7 @@ export class NodeEngine implements Disposable {
   #facts: ApiFacts | undefined;
 
   constructor(host: string, clock: Clock) {
-    this.address = engineOf(host);
+    this.address = parseDockerHost(host);
     this.client = new Engine(this.address, clock);
   }
 
@@ -32,7 +32,7 @@ export class NodeEngine implements Disposable {
 
   /** `GET /version`, as the engine answers it now. Rejects with `unavailable` or `timeout`. */
   async version(): Promise<JsonObject> {
-    const { headers, body } = await this.client.ask({ method: "GET", path: "/version", timeoutMs: FACTS_TIMEOUT_MS });
+    const { headers, body } = await this.client.request({ method: "GET", path: "/version", timeoutMs: FACTS_TIMEOUT_MS });
     const value: JsonValue = parseJson(body.toString("utf8"));
     const said = isJsonObject(value) ? value : {};
     this.#facts = {

@@ -1,13 +1,13 @@
 import {
   type Change,
-  isConnect,
-  nothingLeft,
-  Parameters,
+  isConnectWatchType,
+  rejectUnknownWatchParams,
+  WatchParameters,
   runWatch,
-  takeCommon,
-  takePlan,
+  parseCommonWatchParams,
+  parseWatchPlan,
   WatchCore,
-  WatchFault,
+  WatchConfigError,
   type WatchPlan,
 } from "../../agent/watch/index.ts";
 import { pause, readBlocking } from "../../api/client/index.ts";
@@ -77,20 +77,20 @@ function planOf(flags: Flags): WatchPlan | string {
   const truth = passing === "" ? undefined : flagTruth(passing);
   if (passing !== "" && truth === undefined) return `Failed to parse passingonly flag: strconv.ParseBool: parsing ${JSON.stringify(passing)}: invalid syntax`;
   const given = (name: string): string | undefined => flags.string(name) || undefined;
-  const from = new Parameters({
+  const from = new WatchParameters({
     ...Object.fromEntries(["type", "datacenter", "key", "name", "prefix", "service", "state"].map((name) => [name, given(name)])),
     tag: flags.has("tag") ? flags.strings("tag") : undefined,
     stale: flags.bool("stale") || undefined,
     passingonly: truth,
   });
   try {
-    const common = takeCommon(from);
-    if (isConnect(common.type) || common.type === "agent_service") return `Type ${common.type} is not supported in the CLI tool`;
-    const plan = takePlan(from, common);
-    nothingLeft(from);
+    const common = parseCommonWatchParams(from);
+    if (isConnectWatchType(common.type) || common.type === "agent_service") return `Type ${common.type} is not supported in the CLI tool`;
+    const plan = parseWatchPlan(from, common);
+    rejectUnknownWatchParams(from);
     return plan;
   } catch (error) {
-    if (!(error instanceof WatchFault)) throw error;
+    if (!(error instanceof WatchConfigError)) throw error;
     return from.has("type") || flags.string("type") !== "" ? error.message : `${error.message}\n\n${helpOf(watch).trimEnd()}`;
   }
 }

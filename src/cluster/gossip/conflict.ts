@@ -1,25 +1,28 @@
 import type { Address } from "./core/index.ts";
 import { CONFLICT_QUERY } from "./internal-queries.ts";
-import type { QueryBook } from "./queries.ts";
+import type { QueryManager } from "./queries.ts";
 import { WireError } from "./wire/error.ts";
 import { decodeSerf } from "./wire/serf.ts";
 
-/** Asks the pool where it sees this node's name. False when most of those who answer see another address: then the name is not ours. */
-export async function keepsName(book: QueryBook, name: string, own: Address): Promise<boolean> {
-  let answers = 0;
-  let ours = 0;
-  using run = book.ask({ name: CONFLICT_QUERY, payload: Buffer.from(name) });
+/**
+ * Resolves a name conflict by querying the pool. Returns true if a majority of respondents map the
+ * name to this node's address, or none respond.
+ */
+export async function winsNameConflict(queries: QueryManager, name: string, own: Address): Promise<boolean> {
+  let responses = 0;
+  let matching = 0;
+  using run = queries.send({ name: CONFLICT_QUERY, payload: Buffer.from(name) });
   for await (const { ack, payload } of run) {
     if (ack) continue;
-    const seen = addressIn(payload);
+    const seen = parseConflictAddress(payload);
     if (seen === undefined) continue;
-    answers++;
-    if (seen.port === own.port && Buffer.from(seen.ip).equals(own.ip)) ours++;
+    responses++;
+    if (seen.port === own.port && Buffer.from(seen.ip).equals(own.ip)) matching++;
   }
-  return answers === 0 || ours >= Math.floor(answers / 2) + 1;
+  return responses === 0 || matching >= Math.floor(responses / 2) + 1;
 }
 
-function addressIn(payload: Uint8Array): Address | undefined {
+function parseConflictAddress(payload: Uint8Array): Address | undefined {
   try {
     const message = decodeSerf(payload);
     if (message.kind !== "conflict" || message.member === undefined) return undefined;

@@ -6,7 +6,7 @@ import { decodeCoordinate, encodeCoordinate } from "./wire/serf.ts";
 
 const FRACTIONS = 2 ** 32;
 
-/** This node's place among the others, and where the others last said they were. */
+/** This node's network coordinate and the last known coordinates of its peers. */
 export class Coordinates {
   readonly #client: CoordinateClient;
   readonly #others = new Map<string, Coordinate>();
@@ -25,7 +25,7 @@ export class Coordinates {
     return this.#client.resets;
   }
 
-  /** What a direct ack carries. */
+  /** Returns the encoded coordinate to include in a direct ack. */
   payload(): Uint8Array {
     return encodeCoordinate(this.#client.coordinate);
   }
@@ -34,8 +34,8 @@ export class Coordinates {
     return this.#others.get(name);
   }
 
-  /** A direct ack came after `rttMs` with this payload. */
-  heard(name: string, rttMs: number, payload: Uint8Array | undefined): void {
+  /** Updates the coordinate from a direct ack's round-trip time and payload. */
+  observeAck(name: string, rttMs: number, payload: Uint8Array | undefined): void {
     try {
       const other = decodeCoordinate(payload);
       if (other === undefined) return;

@@ -1,71 +1,74 @@
 import { unreachable } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { keepsName } from "./conflict.ts";
+import { winsNameConflict } from "./conflict.ts";
 import type { Coordinates } from "./coordinates.ts";
-import { type GossipEffect, inOrderOfEvents, type Relay, type SerfEffect, type SerfMessage } from "./core/index.ts";
+import { type GossipEffect, sortEventsByTime, type Relay, type SerfEffect, type SerfMessage } from "./core/index.ts";
 import type { Engine, EngineHooks } from "./engine.ts";
 import { Feed } from "./feed.ts";
-import { answerInternal, INTERNAL_PREFIX } from "./internal-queries.ts";
+import { handleInternalQuery, INTERNAL_PREFIX } from "./internal-queries.ts";
 import { addressText } from "./ip.ts";
 import type { PushPulls } from "./join.ts";
-import { poolMember } from "./members.ts";
-import type { PoolParts } from "./parts.ts";
-import type { QueryBook } from "./queries.ts";
+import { toPoolMember } from "./members.ts";
+import type { GossipPoolDeps } from "./deps.ts";
+import type { QueryManager } from "./queries.ts";
 import type { MemberEvent, NameConflict, PoolEvent, PoolQuery, SuspicionNotice } from "./types.ts";
 import { WireError } from "./wire/error.ts";
 import { encodeMessage } from "./wire/memberlist.ts";
 import { decodeSerf, encodeSerf } from "./wire/serf.ts";
 
-/** memberlist's version from which on a member knows relayed messages. */
+/** First memberlist protocol version that supports relayed messages. */
 const RELAY_VERSION = 5;
 const NO_BYTES = new Uint8Array();
 
-/** What effects reach besides the world. */
+/** Pool components that effect handlers call back into. */
 export interface PoolInternals {
   readonly engine: Engine;
-  readonly queries: QueryBook;
+  readonly queries: QueryManager;
   readonly pushPulls: PushPulls;
 }
 
-/** What the cores want done, done: sends, streams, logs, metrics, and what listeners are told. */
+/**
+ * Performs the effects of the gossip and Serf cores: network I/O, logging, metrics and listener
+ * notifications.
+ */
 export class PoolEffects implements EngineHooks {
   readonly members: Feed<MemberEvent>;
   readonly events: Feed<PoolEvent>;
   readonly conflicts: Feed<NameConflict>;
-  readonly asked: Feed<PoolQuery>;
+  readonly incomingQueries: Feed<PoolQuery>;
   readonly suspicions: Feed<Omit<SuspicionNotice, "sinceMs">>;
-  /** Called once each when a leave has got so far. */
+  /** Callbacks invoked when a leave reaches each stage. */
   readonly waiting = new Map<"left" | "leave-told", () => void>();
-  readonly #parts: PoolParts;
+  readonly #deps: GossipPoolDeps;
   readonly #coordinates: Coordinates;
-  readonly #inside: () => PoolInternals;
+  readonly #getInternals: () => PoolInternals;
   #oldMessages = 0;
-  #defendingName = false;
-  /** Set when the name is lost: the pool is silent from then on. */
+  #resolvingConflict = false;
+  /** Set after losing a name conflict, which stops all gossip. */
   lostName = false;
 
-  constructor(parts: PoolParts, coordinates: Coordinates, inside: () => PoolInternals) {
-    this.#parts = parts;
+  constructor(deps: GossipPoolDeps, coordinates: Coordinates, getInternals: () => PoolInternals) {
+    this.#deps = deps;
     this.#coordinates = coordinates;
-    this.#inside = inside;
-    const lost = (): void => parts.metrics.lostItems.add(1);
-    [this.members, this.events, this.conflicts, this.asked] = [new Feed(lost), new Feed(lost), new Feed(lost), new Feed(lost)];
+    this.#getInternals = getInternals;
+    const lost = (): void => deps.metrics.lostItems.add(1);
+    [this.members, this.events, this.conflicts, this.incomingQueries] = [new Feed(lost), new Feed(lost), new Feed(lost), new Feed(lost)];
     this.suspicions = new Feed(lost);
   }
 
   close(): void {
-    for (const feed of [this.members, this.events, this.conflicts, this.asked, this.suspicions]) feed.close();
+    for (const feed of [this.members, this.events, this.conflicts, this.incomingQueries, this.suspicions]) feed.close();
     for (const wake of this.waiting.values()) wake();
   }
 
   stalled(ms: number): void {
-    this.#parts.metrics.stalls.add(1);
-    this.#parts.rateLog.warn("stall", "Event loop was blocked; not counting it against other members", { ms: Math.round(ms) });
+    this.#deps.metrics.stalls.add(1);
+    this.#deps.rateLog.warn("stall", "Event loop was blocked; not counting it against other members", { ms: Math.round(ms) });
   }
 
   ticked(ms: number): void {
-    const { metrics } = this.#parts;
-    const { gossip, serf } = this.#inside().engine;
+    const { metrics } = this.#deps;
+    const { gossip, serf } = this.#getInternals().engine;
     const { queued } = serf;
     metrics.gossip.observe(ms);
     metrics.oldMessages.add(gossip.oldMessages - this.#oldMessages);
@@ -77,14 +80,14 @@ export class PoolEffects implements EngineHooks {
   }
 
   gossip(effect: GossipEffect): void {
-    const { transport, metrics, rateLog } = this.#parts;
+    const { transport, metrics, rateLog } = this.#deps;
     switch (effect.kind) {
       case "send":
         return transport.send(effect.to, effect.messages, effect.crc);
       case "stream-ping":
         return this.#streamPing(effect);
       case "push-pull":
-        return this.#background(this.#inside().pushPulls.exchange(effect.to, { join: false, ignoreOld: false }), "A push/pull failed", effect.name);
+        return this.#background(this.#getInternals().pushPulls.exchange(effect.to, { join: false, ignoreOld: false }), "Push/pull failed", effect.name);
       case "member":
         return (effect.change === "leave" ? metrics.dead : metrics.alive).add(1);
       case "conflict":
@@ -92,13 +95,13 @@ export class PoolEffects implements EngineHooks {
       case "refused":
       case "merge-refused":
         metrics.refused.add(1);
-        if (effect.kind === "refused") rateLog.warn("refused", "A node was not let in", { name: effect.name, reason: effect.reason });
+        if (effect.kind === "refused") rateLog.warn("refused", "Rejected a node", { name: effect.name, reason: effect.reason });
         return;
       case "user":
         return this.user(effect.payloads);
       case "round-trip":
         metrics.probe.observe(effect.rttMs);
-        return this.#coordinates.heard(effect.name, effect.rttMs, effect.payload);
+        return this.#coordinates.observeAck(effect.name, effect.rttMs, effect.payload);
       case "left":
         return this.waiting.get("left")?.();
       case "note":
@@ -107,27 +110,27 @@ export class PoolEffects implements EngineHooks {
   }
 
   serf(effect: SerfEffect): void {
-    const { transport } = this.#parts;
+    const { transport } = this.#deps;
     switch (effect.kind) {
       case "member":
-        return this.#memberChanged({ change: effect.change, member: poolMember(effect.member) });
+        return this.#memberChanged({ change: effect.change, member: toPoolMember(effect.member) });
       case "event":
-        this.#parts.metrics.event(effect.event.name);
+        this.#deps.metrics.event(effect.event.name);
         return this.events.push({ ...effect.event, payload: effect.event.payload ?? NO_BYTES });
       case "asked":
-        return this.#askedUs(effect);
+        return this.#handleQuery(effect);
       case "send":
         return transport.send(effect.to, [effect.message], false);
       case "relay":
         return this.#relay(effect);
       case "answered":
-        return this.#inside().queries.answered(effect);
+        return this.#getInternals().queries.handleResponse(effect);
       case "asking-done":
-        return this.#inside().queries.done(effect.id);
+        return this.#getInternals().queries.done(effect.id);
       case "reconnect":
         return this.#background(
-          this.#inside().pushPulls.exchange(effect.member, { join: true, ignoreOld: false }),
-          "A failed member is still away",
+          this.#getInternals().pushPulls.exchange(effect.member, { join: true, ignoreOld: false }),
+          "Failed to reconnect to a failed member",
           effect.member.name,
         );
       case "forget":
@@ -138,7 +141,7 @@ export class PoolEffects implements EngineHooks {
   }
 
   #memberChanged(event: MemberEvent): void {
-    const { log, metrics, file } = this.#parts;
+    const { log, metrics, file } = this.#deps;
     const { change, member } = event;
     const address = `${member.ip.includes(":") ? `[${member.ip}]` : member.ip}:${member.port}`;
     metrics.member(change);
@@ -156,7 +159,7 @@ export class PoolEffects implements EngineHooks {
         break;
       case "leave":
       case "reap":
-        file?.gone(member.name);
+        file?.remove(member.name);
         break;
       default:
         unreachable(change);
@@ -165,21 +168,21 @@ export class PoolEffects implements EngineHooks {
   }
 
   #note(note: (GossipEffect & { kind: "note" })["note"], name: string): void {
-    const { metrics, rateLog } = this.#parts;
+    const { metrics, rateLog } = this.#deps;
     switch (note) {
       case "suspected":
-        return this.#suspected(name, this.#inside().engine.gossip.member(name)?.accusers ?? []);
+        return this.#suspected(name, this.#getInternals().engine.gossip.member(name)?.accusers ?? []);
       case "refuted":
         metrics.refuted.add(1);
-        return rateLog.warn("refuted", "Refuted an accusation of this node", { incarnation: this.#inside().engine.gossip.incarnation });
+        return rateLog.warn("refuted", "Refuted a suspicion about this node", { incarnation: this.#getInternals().engine.gossip.incarnation });
       case "probe-failed":
         return metrics.probeFailed.add(1);
       case "only-stream-works":
         metrics.onlyStream.add(1);
         return rateLog.warn("only-stream", "A member answers on TCP but not on UDP: is UDP blocked?", { name });
       case "held-back":
-        metrics.heldBack.add(1);
-        return rateLog.warn("held-back", "Most of the pool seems to have failed at once: the fault may be here, so this waits", { name });
+        metrics.suspicionExtended.add(1);
+        return rateLog.warn("held-back", "Most members appear to have failed at once; delaying because the problem may be local", { name });
       case "confirmed":
       case "degraded":
         return;
@@ -187,93 +190,97 @@ export class PoolEffects implements EngineHooks {
   }
 
   #suspected(name: string, accusers: readonly string[]): void {
-    const { log, metrics } = this.#parts;
+    const { log, metrics } = this.#deps;
     metrics.suspect.add(1);
     log.info("Suspecting a member", { name, by: accusers.join(" ") });
     this.suspicions.push({ name, accusers });
   }
 
-  /** Takes Serf messages that came together. */
+  /** Handles Serf messages that arrived together. */
   user(payloads: readonly Uint8Array[]): void {
-    const messages = payloads.flatMap((payload) => this.#decoded(payload) ?? []);
-    for (const message of inOrderOfEvents(messages)) this.#inside().engine.serfStep({ kind: "message", message });
+    const messages = payloads.flatMap((payload) => this.#tryDecode(payload) ?? []);
+    for (const message of sortEventsByTime(messages)) this.#getInternals().engine.serfStep({ kind: "message", message });
   }
 
-  #decoded(payload: Uint8Array): SerfMessage | undefined {
-    const { metrics, rateLog } = this.#parts;
+  #tryDecode(payload: Uint8Array): SerfMessage | undefined {
+    const { metrics, rateLog } = this.#deps;
     metrics.messagesReceived.observe(payload.length);
     try {
       return decodeSerf(payload);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       metrics.badMessages.add(1);
-      rateLog.warn("serf", "A Serf message could not be read", { error: error.message });
+      rateLog.warn("serf", "Failed to decode a Serf message", { error: error.message });
       return undefined;
     }
   }
 
-  #askedUs({ query, deadlineMs }: SerfEffect & { kind: "asked" }): void {
-    const { metrics, keyring, log } = this.#parts;
+  #handleQuery({ query, deadlineMs }: SerfEffect & { kind: "asked" }): void {
+    const { metrics, keyring, log } = this.#deps;
     metrics.queries.add(1);
     if (!query.name.startsWith(INTERNAL_PREFIX)) {
-      const respond = (payload: Uint8Array): void => this.#inside().queries.respond(query, deadlineMs, payload);
-      return this.asked.push({ name: query.name, payload: query.payload ?? NO_BYTES, from: query.sourceNode, respond });
+      const respond = (payload: Uint8Array): void => this.#getInternals().queries.respond(query, deadlineMs, payload);
+      return this.incomingQueries.push({ name: query.name, payload: query.payload ?? NO_BYTES, from: query.sourceNode, respond });
     }
-    const parts = {
-      name: this.#parts.settings.name,
+    const deps = {
+      name: this.#deps.settings.name,
       keyring,
-      member: (name: string) => this.#inside().engine.serf.member(name),
+      member: (name: string) => this.#getInternals().engine.serf.member(name),
       log: (message: string, fields: object) => log.info(message, { ...fields }),
     };
-    const answering = answerInternal(query, parts).then((payload) => {
-      if (payload !== undefined) this.#inside().queries.respond(query, deadlineMs, payload);
+    const responding = handleInternalQuery(query, deps).then((payload) => {
+      if (payload !== undefined) this.#getInternals().queries.respond(query, deadlineMs, payload);
     });
-    this.#background(answering, "Cannot answer a query", query.name);
+    this.#background(responding, "Failed to respond to a query", query.name);
   }
 
   #relay({ to, toName, message, factor }: SerfEffect & { kind: "relay" }): void {
-    const { gossip } = this.#inside().engine;
+    const { gossip } = this.#getInternals().engine;
     if (gossip.size < factor + 1) return;
     const relay: Relay = { kind: "relay", ip: to.ip, port: to.port, zone: "", name: toName, inner: encodeSerf(message) };
     const bytes = encodeMessage({ kind: "user", payload: encodeSerf(relay) });
-    for (const member of gossip.randomAlive(factor, ({ versions }) => (versions?.[1] ?? 0) >= RELAY_VERSION)) this.#parts.transport.send(member, [bytes], true);
+    for (const member of gossip.randomAlive(factor, ({ versions }) => (versions?.[1] ?? 0) >= RELAY_VERSION)) this.#deps.transport.send(member, [bytes], true);
   }
 
   #streamPing({ to, ping, deadlineMs }: GossipEffect & { kind: "stream-ping" }): void {
-    const leftMs = Math.max(1, deadlineMs - this.#parts.platform.clock.now());
-    const asking = this.#parts.transport.request(to, ping, leftMs).then((answer) => {
-      if (answer.kind === "ack" && answer.seqNo === ping.seqNo) this.#inside().engine.step({ kind: "stream-ack", seqNo: ping.seqNo });
+    const leftMs = Math.max(1, deadlineMs - this.#deps.platform.clock.now());
+    const request = this.#deps.transport.request(to, ping, leftMs).then((response) => {
+      if (response.kind === "ack" && response.seqNo === ping.seqNo) this.#getInternals().engine.step({ kind: "stream-ack", seqNo: ping.seqNo });
     });
-    this.#background(asking, "A stream ping was not answered", ping.node);
+    this.#background(request, "TCP ping failed", ping.node);
   }
 
   #conflict({ existing, other }: GossipEffect & { kind: "conflict" }): void {
-    const { rateLog, metrics, platform, settings } = this.#parts;
-    const own = existing.name === this.#parts.settings.name;
+    const { rateLog, metrics, platform, settings } = this.#deps;
+    const own = existing.name === this.#deps.settings.name;
     const conflict = { name: existing.name, holder: addressText(existing), claimant: addressText({ ip: other.addr ?? NO_BYTES, port: other.port }), own };
     metrics.conflicts.add(1);
     const seconds = Math.round((platform.clock.now() - existing.sinceMs) / 1000);
     const remedy = `if that machine is gone: kvorum force-leave ${existing.name}`;
     rateLog.warn("conflict", `The name "${existing.name}" is taken`, { ...conflict, state: existing.state, forSeconds: seconds, remedy });
     this.conflicts.push(conflict);
-    if (own && settings.resolveNameConflicts === true && !this.#defendingName) this.#parts.scope.spawn("name", () => this.#defendName());
+    if (own && settings.resolveNameConflicts === true && !this.#resolvingConflict) this.#deps.scope.spawn("name", () => this.#resolveNameConflict());
   }
 
-  async #defendName(): Promise<void> {
-    this.#defendingName = true;
-    const kept = await keepsName(this.#inside().queries, this.#parts.settings.name, this.#parts.address);
-    this.#defendingName = false;
-    if (kept || this.#parts.scope.closed) return;
-    this.#parts.log.error("Most members know another node by this name, stopping", { name: this.#parts.settings.name });
+  async #resolveNameConflict(): Promise<void> {
+    this.#resolvingConflict = true;
+    const won = await winsNameConflict(this.#getInternals().queries, this.#deps.settings.name, this.#deps.address);
+    this.#resolvingConflict = false;
+    if (won || this.#deps.scope.closed) return;
+    this.#deps.log.error("Lost a node name conflict; stopping gossip", { name: this.#deps.settings.name });
     this.lostName = true;
-    this.#inside().engine[Symbol.dispose](); // silent from now on; the owner, who sees `stopped`, disposes
+    // stops gossip; the owner sees `stopped` and disposes the pool
+    this.#getInternals().engine[Symbol.dispose]();
   }
 
-  /** For what may fail without harm: it is tried again, or somebody else does it. */
+  /**
+   * Runs a best-effort task and logs failures at debug level. The work is retried later or done by
+   * another member.
+   */
   #background(task: Promise<unknown>, message: string, name: string): void {
     task.catch((error: unknown) => {
       if (!(error instanceof KvorumError)) throw error;
-      if (!this.#parts.scope.closed) this.#parts.log.debug(message, { name, error: error.message });
+      if (!this.#deps.scope.closed) this.#deps.log.debug(message, { name, error: error.message });
     });
   }
 }

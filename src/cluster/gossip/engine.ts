@@ -9,18 +9,21 @@ import {
   type SerfEvent,
   type SerfOptions,
 } from "./core/index.ts";
-import { SETTLE_TURNS_MAX, STALL_MIN_MS, STALL_SHARE_OF_PROBE_TIMEOUT } from "./limits.ts";
+import { MAX_DRAIN_TICKS, STALL_MIN_MS, STALL_SHARE_OF_PROBE_TIMEOUT } from "./limits.ts";
 
 export interface EngineHooks {
-  /** Effects that go outside; changes of members have been told to Serf already. */
+  /** Performs a gossip effect. Membership changes have already been passed to Serf. */
   gossip(effect: GossipEffect): void;
   serf(effect: SerfEffect): void;
   stalled(ms: number): void;
-  /** A round of time was taken; so long it lasted. */
+  /** Called after each tick with its duration. */
   ticked(ms: number): void;
 }
 
-/** Both cores in time: hands events to them and effects to the pool, wakes them when something is due, and notices when it came too late itself. */
+/**
+ * Drives the gossip and Serf cores: feeds them events, dispatches their effects, schedules their
+ * timers and detects event-loop stalls.
+ */
 export class Engine implements Disposable {
   readonly gossip: GossipCore;
   readonly serf: SerfCore;
@@ -29,8 +32,8 @@ export class Engine implements Disposable {
   readonly #stallMs: number;
   #timer: Disposable | undefined;
   #wakeAtMs = Number.POSITIVE_INFINITY;
-  /** Set while what waited in the sockets is read after a stall: time stands still for the cores. */
-  #settling = false;
+  /** True while draining sockets after a stall. No ticks run in the meantime. */
+  #draining = false;
   #arrived = 0;
   #closed = false;
 
@@ -48,7 +51,7 @@ export class Engine implements Disposable {
     this.serf = new SerfCore({ ...options.serf, poolSize: () => this.gossip.size }, now);
   }
 
-  /** Begins; this node is the first member it knows. */
+  /** Starts the engine with this node as the only member. */
   start(): void {
     const self = this.gossip.members()[0];
     if (self !== undefined) this.serfStep({ kind: "member", change: "join", member: self });
@@ -57,7 +60,7 @@ export class Engine implements Disposable {
   step(event: GossipEvent): readonly GossipEffect[] {
     if (this.#closed) return [];
     const now = this.#clock.now();
-    this.#heedStall(now);
+    this.#detectStall(now);
     if (event.kind === "datagram") this.#arrived++;
     const effects = this.gossip.step(event, now);
     this.#perform(effects);
@@ -87,10 +90,10 @@ export class Engine implements Disposable {
   }
 
   #arm(): void {
-    if (this.#closed || this.#settling) return;
+    if (this.#closed || this.#draining) return;
     const { intents, queries, events } = this.serf.queued;
     const gossipDue = intents + queries + events > 0 ? this.gossip.dueMs : this.gossip.quietDueMs;
-    // A round that was left out is due now, not late.
+    // Treat a skipped round as due now so that it does not look like a stall.
     const due = Math.max(this.#clock.now(), Math.min(gossipDue, this.serf.dueMs));
     if (due >= this.#wakeAtMs) return;
     this.#timer?.[Symbol.dispose]();
@@ -100,8 +103,8 @@ export class Engine implements Disposable {
 
   #wake(): void {
     if (this.#closed) return;
-    this.#heedStall(this.#clock.now());
-    if (!this.#settling) this.#tick();
+    this.#detectStall(this.#clock.now());
+    if (!this.#draining) this.#tick();
   }
 
   #tick(): void {
@@ -113,24 +116,26 @@ export class Engine implements Disposable {
     this.#arm();
   }
 
-  /** We come too late: whatever arrived meanwhile is heard before anybody is judged. */
-  #heedStall(now: number): void {
+  /**
+   * Detects a stall and, if there was one, drains pending datagrams before any timeout can fire.
+   */
+  #detectStall(now: number): void {
     const lateMs = now - this.#wakeAtMs;
-    if (this.#settling || lateMs < this.#stallMs) return;
-    this.#settling = true;
+    if (this.#draining || lateMs < this.#stallMs) return;
+    this.#draining = true;
     this.#wakeAtMs = Number.POSITIVE_INFINITY;
     this.#timer?.[Symbol.dispose]();
     this.#hooks.stalled(lateMs);
     this.#perform(this.gossip.step({ kind: "stalled", ms: lateMs }, now));
-    this.#settle(0);
+    this.#drainSockets(0);
   }
 
-  #settle(turns: number): void {
+  #drainSockets(ticks: number): void {
     const before = this.#arrived;
     this.#clock.soon(() => {
       if (this.#closed) return;
-      if (this.#arrived !== before && turns < SETTLE_TURNS_MAX) return this.#settle(turns + 1);
-      this.#settling = false;
+      if (this.#arrived !== before && ticks < MAX_DRAIN_TICKS) return this.#drainSockets(ticks + 1);
+      this.#draining = false;
       this.#tick();
     });
   }

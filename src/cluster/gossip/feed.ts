@@ -2,21 +2,24 @@ import { LISTENER_QUEUE_MAX } from "./limits.ts";
 
 type Listener<T> = (item: T) => void | Promise<void>;
 
-/** Hands items to listeners in order, each at its own pace. A listener that is too slow loses the oldest, and `lost` is told. */
+/**
+ * Delivers items in order to each listener through its own queue. On overflow, drops the oldest
+ * item and calls `onDrop`.
+ */
 export class Feed<T> {
-  readonly #lost: () => void;
+  readonly #onDrop: () => void;
   readonly #readers = new Set<Reader<T>>();
 
-  constructor(lost: () => void) {
-    this.#lost = lost;
+  constructor(onDrop: () => void) {
+    this.#onDrop = onDrop;
   }
 
-  get listened(): boolean {
+  get hasListeners(): boolean {
     return this.#readers.size > 0;
   }
 
   listen(listener: Listener<T>): Disposable {
-    const reader = new Reader(listener, this.#lost);
+    const reader = new Reader(listener, this.#onDrop);
     this.#readers.add(reader);
     return { [Symbol.dispose]: () => void this.#readers.delete(reader) };
   }
@@ -32,20 +35,20 @@ export class Feed<T> {
 
 class Reader<T> {
   readonly #listener: Listener<T>;
-  readonly #lost: () => void;
+  readonly #onDrop: () => void;
   readonly #waiting: T[] = [];
   #busy = false;
 
-  constructor(listener: Listener<T>, lost: () => void) {
+  constructor(listener: Listener<T>, onDrop: () => void) {
     this.#listener = listener;
-    this.#lost = lost;
+    this.#onDrop = onDrop;
   }
 
   push(item: T): void {
     this.#waiting.push(item);
     if (this.#waiting.length > LISTENER_QUEUE_MAX) {
       this.#waiting.shift();
-      this.#lost();
+      this.#onDrop();
     }
     if (!this.#busy) this.#drain();
   }
@@ -57,7 +60,7 @@ class Reader<T> {
       const done = item === undefined ? undefined : this.#listener(item);
       if (done !== undefined) {
         const next = (): void => this.#drain();
-        done.then(next, next); // a listener that fails has its own log; the next item comes all the same
+        done.then(next, next); // listeners log their own errors; continue with the next item
         return;
       }
     }

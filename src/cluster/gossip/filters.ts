@@ -3,7 +3,10 @@ import type { Query } from "./core/index.ts";
 import { WireError } from "./wire/error.ts";
 import { decodeFilter } from "./wire/serf.ts";
 
-/** Whether a query's filters, all of them, mean a node of this name and these tags. What cannot be read means nobody. */
+/**
+ * Returns whether all of a query's filters match a node's name and tags. A malformed filter matches
+ * nothing.
+ */
 export function filtersMatch(filters: Query["filters"], name: string, tags: ReadonlyMap<string, string>): boolean {
   return (filters ?? []).every((each) => matches(each, name, tags));
 }

@@ -2,24 +2,24 @@ import { BadRequestError } from "../../lib/util/errors.ts";
 import { ipBytes as bytesOf, ipText as textOf, withoutMapping } from "../../lib/util/ip.ts";
 import type { Address } from "./core/index.ts";
 
-/** An IP address as text; `undefined` for bytes that are none. An IPv4 address inside an IPv6 one is given as IPv4. */
+/** Formats an IP address, unmapping IPv4-mapped addresses. Returns `undefined` if it is invalid. */
 export function ipText(ip: Uint8Array): string | undefined {
   return textOf(withoutMapping(ip));
 }
 
-/** Four or sixteen bytes; `undefined` for text that is no IP address. */
+/** Parses an IP address into 4 or 16 bytes. Returns `undefined` if it is invalid. */
 export function ipBytes(text: string): Uint8Array | undefined {
   const bytes = bytesOf(text);
   return bytes && withoutMapping(bytes);
 }
 
-/** `ip:port`, brackets around IPv6. */
+/** Formats an address as `ip:port`, with brackets for IPv6. */
 export function addressText(address: Address): string {
   const ip = ipText(address.ip) ?? "?";
   return `${ip.includes(":") ? `[${ip}]` : ip}:${address.port}`;
 }
 
-export function addressOf(host: string, port: number): Address {
+export function toGossipAddress(host: string, port: number): Address {
   const ip = ipBytes(host);
   if (ip === undefined) throw new BadRequestError(`Cannot use address "${host}": it is not an IP address`);
   return { ip, port };

@@ -2,84 +2,89 @@ import { type Clock, ConnectError, codeOf, dialFault, type Network } from "../..
 import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import type { Address, PushPull } from "./core/index.ts";
 import type { Engine } from "./engine.ts";
-import { addressOf, addressText, ipBytes } from "./ip.ts";
-import { JOINS_AT_ONCE, PUSH_PULLS_MAX } from "./limits.ts";
+import { toGossipAddress, addressText, ipBytes } from "./ip.ts";
+import { JOIN_CONCURRENCY, PUSH_PULLS_MAX } from "./limits.ts";
 import type { GossipMetrics } from "./metrics.ts";
-import type { RateLog } from "./rate-log.ts";
+import type { GossipRateLimitedLog } from "./rate-log.ts";
 import type { Transport } from "./transport.ts";
-import type { JoinFault, JoinResult } from "./types.ts";
+import type { JoinFailure, JoinResult } from "./types.ts";
 import { WireError } from "./wire/error.ts";
 import { decodeSerf, encodeSerf } from "./wire/serf.ts";
 
-interface Parts {
+interface PushPullDeps {
   readonly engine: Engine;
   readonly transport: () => Transport;
   readonly clock: Clock;
   readonly network: Network;
   readonly metrics: GossipMetrics;
-  readonly log: RateLog;
+  readonly log: GossipRateLimitedLog;
   readonly streamTimeoutMs: number;
-  /** For addresses without a port. */
+  /** Returns the port for addresses that specify none. */
   readonly defaultPort: () => number;
 }
 
-/** Push/pulls: the whole lists of two members exchanged, to join and to mend what gossip missed. */
+/** Performs push/pull state exchanges, for joining and for anti-entropy. */
 export class PushPulls {
-  readonly #parts: Parts;
-  #underWay = 0;
+  readonly #deps: PushPullDeps;
+  #inFlight = 0;
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
+  constructor(deps: PushPullDeps) {
+    this.#deps = deps;
   }
 
-  /** Tries them all; one that answers is enough. Rejects never. */
+  /**
+   * Tries to join every address; one success is sufficient. Never rejects; failures are returned in
+   * the result.
+   */
   async join(addresses: readonly string[], ignoreOld: boolean): Promise<JoinResult> {
-    const errors: JoinFault[] = [];
+    const errors: JoinFailure[] = [];
     let joined = 0;
-    const one = async (address: string): Promise<void> => {
+    const joinOne = async (address: string): Promise<void> => {
       try {
         for (const target of await this.#targets(address)) {
           await this.exchange(target, { join: true, ignoreOld }).then(
             () => void joined++,
-            (error: unknown) => void errors.push({ address, message: joinFault(error, target), resolved: true }),
+            (error: unknown) => void errors.push({ address, message: formatJoinError(error, target), resolved: true }),
           );
         }
       } catch (error) {
-        errors.push({ address, message: lookupFault(error, address), resolved: false });
+        errors.push({ address, message: formatLookupError(error, address), resolved: false });
       }
     };
-    for (let at = 0; at < addresses.length; at += JOINS_AT_ONCE) await Promise.all(addresses.slice(at, at + JOINS_AT_ONCE).map(one));
+    for (let at = 0; at < addresses.length; at += JOIN_CONCURRENCY) await Promise.all(addresses.slice(at, at + JOIN_CONCURRENCY).map(joinOne));
     return { joined, errors };
   }
 
-  /** Rejects when the other side did not answer, or its list was refused. */
+  /**
+   * Performs one push/pull. Rejects if the peer does not respond or its member list is rejected.
+   */
   async exchange(to: Address, options: { readonly join: boolean; readonly ignoreOld: boolean }): Promise<void> {
-    const { transport, clock, metrics, streamTimeoutMs } = this.#parts;
-    if (this.#underWay >= PUSH_PULLS_MAX) throw new KvorumError("too-many-requests", `${PUSH_PULLS_MAX} push/pulls are already running`);
+    const { transport, clock, metrics, streamTimeoutMs } = this.#deps;
+    if (this.#inFlight >= PUSH_PULLS_MAX) throw new KvorumError("too-many-requests", `${PUSH_PULLS_MAX} push/pulls are already running`);
     const began = clock.now();
-    this.#underWay++;
+    this.#inFlight++;
     try {
-      const answer = await transport().request(to, this.localState(options.join), streamTimeoutMs);
-      if (answer.kind !== "push-pull") throw new KvorumError("unavailable", `A push/pull was answered by "${answer.kind}"`);
-      const refusal = this.merge(answer, options.join, options.ignoreOld);
-      if (refusal !== undefined) throw new KvorumError("conflict", refusal);
+      const response = await transport().request(to, this.localState(options.join), streamTimeoutMs);
+      if (response.kind !== "push-pull") throw new KvorumError("unavailable", `Unexpected "${response.kind}" response to a push/pull`);
+      const rejection = this.merge(response, options.join, options.ignoreOld);
+      if (rejection !== undefined) throw new KvorumError("conflict", rejection);
       metrics.pushPull.observe(clock.now() - began);
     } finally {
-      this.#underWay--;
+      this.#inFlight--;
     }
   }
 
   localState(join: boolean): PushPull {
-    const { gossip, serf } = this.#parts.engine;
+    const { gossip, serf } = this.#deps.engine;
     return { kind: "push-pull", join, nodes: gossip.localState(), userState: encodeSerf(serf.localState()) };
   }
 
-  /** Why the other side's list was not taken over; `undefined` when it was. */
+  /** Merges a peer's state. Returns the reason for rejecting it, or `undefined` on success. */
   merge(message: PushPull, join: boolean, ignoreOld: boolean): string | undefined {
-    const { engine, metrics, log } = this.#parts;
+    const { engine, metrics, log } = this.#deps;
     const effects = engine.step({ kind: "merge", join, nodes: message.nodes });
-    const refusal = effects.find((effect) => effect.kind === "merge-refused");
-    if (refusal !== undefined) return `Member "${refusal.name}" is refused: ${refusal.reason}`;
+    const rejection = effects.find((effect) => effect.kind === "merge-refused");
+    if (rejection !== undefined) return `Member "${rejection.name}" is refused: ${rejection.reason}`;
     if (message.userState.length === 0) return undefined;
     try {
       const state = decodeSerf(message.userState);
@@ -87,34 +92,37 @@ export class PushPulls {
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       metrics.badMessages.add(1);
-      log.warn("serf", "The Serf part of a list could not be read", { error: error.message });
+      log.warn("serf", "Failed to decode the Serf state in a push/pull", { error: error.message });
     }
     return undefined;
   }
 
   async #targets(text: string): Promise<readonly Address[]> {
-    const { network, defaultPort } = this.#parts;
+    const { network, defaultPort } = this.#deps;
     const { host, port } = splitJoinAddress(text, defaultPort());
     const ips = ipBytes(host) === undefined ? await network.resolve(host) : [host];
-    return ips.filter((ip) => ipBytes(ip) !== undefined).map((ip) => addressOf(ip, port));
+    return ips.filter((ip) => ipBytes(ip) !== undefined).map((ip) => toGossipAddress(ip, port));
   }
 }
 
-/** Why somebody could not be joined; where there was no connection, in the words that Consul has from Go. */
-function joinFault(error: unknown, to: Address): string {
+/** Formats a join failure. Connection errors match Go's messages, as in Consul. */
+function formatJoinError(error: unknown, to: Address): string {
   if (!(error instanceof ConnectError)) return messageOf(error);
   return codeOf(error.cause) === "" ? `dial tcp ${addressText(to)}: i/o timeout` : dialFault(error, addressText(to));
 }
 
-/** Why an address could not be resolved, in the words that Consul has from Go where they are not the system's. */
-function lookupFault(error: unknown, address: string): string {
+/** Formats a name resolution failure. Unknown hosts match Go's message, as in Consul. */
+function formatLookupError(error: unknown, address: string): string {
   const cause = error instanceof Error ? error.cause : undefined;
   const unknown = address.trim() === "" || codeOf(cause) === "ENOTFOUND" || codeOf(cause) === "EAI_AGAIN";
   const host = address.slice(address.lastIndexOf("/") + 1).replace(/:\d+$/, "");
   return unknown ? `lookup ${host}: no such host` : messageOf(error);
 }
 
-/** Parts of `ip`, `ip:port`, `host`, `host:port`, `[v6]:port`, each perhaps after `name/`. Throws `bad-request`. */
+/**
+ * Parses `ip`, `ip:port`, `host`, `host:port` or `[v6]:port`, with an optional `name/` prefix.
+ * Throws `bad-request`.
+ */
 export function splitJoinAddress(text: string, defaultPort: number): { readonly host: string; readonly port: number } {
   const address = text.slice(text.lastIndexOf("/") + 1);
   if (ipBytes(address) !== undefined) return { host: address, port: defaultPort };

@@ -4,7 +4,10 @@ import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
 import { checkKey } from "./keyring.ts";
 
-/** The keys of a keyring file, primary first; `undefined` when there is no file. Rejects with `config` when it is no list of keys. */
+/**
+ * Reads a keyring file, primary key first. Returns `undefined` if it does not exist, and rejects
+ * with `config` if it is invalid.
+ */
 export async function readKeyringFile(files: Files, path: string): Promise<readonly Uint8Array[] | undefined> {
   const content = await files.read(path);
   if (content === undefined) return undefined;
@@ -17,14 +20,17 @@ export async function readKeyringFile(files: Files, path: string): Promise<reado
   }
 }
 
-/** The keys a pool starts with: those of its file; when there is none, `encrypt`, which is written down. `undefined`: no encryption. */
-export async function startingKeys(
+/**
+ * Loads the keyring file or, if there is none, uses `encrypt` and saves it. Returns `undefined` if
+ * encryption is off.
+ */
+export async function loadInitialGossipKeys(
   files: Files,
   options: { readonly path?: string | undefined; readonly encrypt?: string | undefined },
 ): Promise<readonly Uint8Array[] | undefined> {
   const { path, encrypt } = options;
-  const kept = path === undefined ? undefined : await readKeyringFile(files, path);
-  if (kept !== undefined || encrypt === undefined || encrypt === "") return kept;
+  const stored = path === undefined ? undefined : await readKeyringFile(files, path);
+  if (stored !== undefined || encrypt === undefined || encrypt === "") return stored;
   const key = decodeGossipKey(encrypt);
   if (path === undefined) return [key];
   await files.makeFolder(dirname(path), { private: true });
@@ -32,7 +38,7 @@ export async function startingKeys(
   return [key];
 }
 
-/** A key from its base64 form. Throws `bad-request` when it is none. */
+/** Decodes a base64 key. Throws `bad-request` if it is invalid. */
 export function decodeGossipKey(text: string): Uint8Array {
   const key = Uint8Array.from(Buffer.from(text, "base64"));
   checkKey(key);

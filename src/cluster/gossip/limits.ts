@@ -1,53 +1,75 @@
-/** Streams open at once from outside, of whatever kind: a hundred joins and as many pings pass, a flood does not take all descriptors. */
+/**
+ * Maximum concurrent inbound streams. Allows 100 joins and 100 pings without letting a flood
+ * exhaust file descriptors.
+ */
 export const STREAMS_MAX = 256;
-/** Push/pulls under way at once, ours and theirs each; real agents have the same bound. */
+/** Maximum concurrent push/pulls in each direction. Matches memberlist. */
 export const PUSH_PULLS_MAX = 128;
-/** Bytes of streams from outside held in memory at once, all streams together. */
+/** Maximum total bytes buffered for inbound streams. */
 export const STREAM_BYTES_MAX = 64 * 1024 * 1024;
-/** A user message that came by stream; nobody of these versions sends any. */
+/**
+ * Maximum size of a user message received on a stream. The supported Serf versions never send one.
+ */
 export const STREAM_USER_BYTES_MAX = 64 * 1024;
-/** memberlist's bound for a node's meta: the packed tags. */
+/** Memberlist's limit for node metadata, which holds the encoded tags. */
 export const META_BYTES_MAX = 512;
-/** Serf's bounds for name and payload of an event: when nothing is set, and at most. */
+/** Serf's default and maximum limits for an event's name plus payload. */
 export const EVENT_BYTES = 512;
 export const EVENT_BYTES_LIMIT = 9216;
-/** Serf's bounds for a whole encoded query, and for an answer. */
+/** Serf's size limits for an encoded query and response. */
 export const QUERY_BYTES_MAX = 1024;
-export const ANSWER_BYTES_MAX = 1024;
-/** Serf's bound for the relay factor. */
+export const QUERY_RESPONSE_MAX_BYTES = 1024;
+/** Serf's maximum relay factor. */
 export const RELAY_FACTOR_MAX = 5;
-/** Answers of one query waiting for a slow reader: more than twice the members of any pool seen. */
-export const QUERY_ANSWERS_MAX = 16_384;
-/** Queries of our own under way at once. */
+/** Maximum buffered responses per query; more than twice the size of any known pool. */
+export const QUERY_RESPONSES_MAX = 16_384;
+/** Maximum concurrent outgoing queries. */
 export const OPEN_QUERIES_MAX = 1024;
-/** Items waiting for one listener; beyond it the oldest are dropped and counted: listeners look at the whole list now and then anyway. */
+/**
+ * Maximum queued items per listener. Older items are dropped and counted; listeners resync
+ * periodically.
+ */
 export const LISTENER_QUEUE_MAX = 4096;
-/** Names of events with a counter of their own; names come from the network and a metric is for ever. */
+/**
+ * Maximum event names with their own counter. Bounds metric cardinality, since names come from the
+ * network.
+ */
 export const COUNTED_EVENT_NAMES_MAX = 64;
-/** Lines of one kind a window says in the log; what is beyond is counted and told in one line. */
+/** Maximum log lines of one kind per window. The rest are summarized in one line. */
 export const LOG_LINES_MAX = 5;
 export const LOG_WINDOW_MS = 10_000;
-/** Turns of the loop in which waiting datagrams are read after a stall, before time goes on: 32 or so datagrams a turn. */
-export const SETTLE_TURNS_MAX = 64;
-/** A timer so late is a stall, and never less than this share of the probe timeout: below it nobody is wronged. */
+/**
+ * Maximum event-loop ticks spent draining datagrams after a stall, at about 32 datagrams per tick.
+ */
+export const MAX_DRAIN_TICKS = 64;
+/**
+ * A timer counts as stalled if it is late by both this minimum and this fraction of the probe
+ * timeout. Shorter delays cause no false suspicions.
+ */
 export const STALL_MIN_MS = 50;
 export const STALL_SHARE_OF_PROBE_TIMEOUT = 0.25;
-/** A leave is told for at most so long before we go all the same. Serf, broadcast timeout. */
+/** Maximum time to wait for a leave broadcast. Matches Serf's broadcast timeout. */
 export const BROADCAST_TIMEOUT_MS = 5_000;
-/** And then this long waited for that it spreads, at most; small pools are sooner done. Consul's leave propagate delay. */
+/**
+ * Maximum additional wait for a leave to propagate; small pools wait less. Matches Consul's leave
+ * propagate delay.
+ */
 export const LEAVE_PROPAGATE_MS = 3_000;
-/** Datagrams smaller than this are not worth an attempt to compress. */
+/** Smaller datagrams are not compressed. */
 export const COMPRESS_FROM_BYTES = 128;
-/** Addresses tried at once by one join. */
-export const JOINS_AT_ONCE = 16;
-/** Serf's snapshot: written at most so often, and anew above this size (or 256 bytes a member, if that is more). */
+/** Maximum addresses that one join tries concurrently. */
+export const JOIN_CONCURRENCY = 16;
+/**
+ * Minimum interval between Serf snapshot writes. The file is compacted above the larger of the
+ * fixed and per-member size limits.
+ */
 export const SNAPSHOT_FLUSH_MS = 500;
 export const SNAPSHOT_COMPACT_BYTES = 128 * 1024;
 export const SNAPSHOT_BYTES_PER_MEMBER = 256;
-/** A file of members larger than this is not one. */
+/** A larger snapshot file is treated as invalid. */
 export const SNAPSHOT_BYTES_MAX = 64 * 1024 * 1024;
-/** Most ports tried when any will do, since UDP and TCP must have the same. */
+/** Maximum attempts to find an ephemeral port that is free for both UDP and TCP. */
 export const PORT_TRIES = 16;
 
-/** How often one who has failed is asked again whether it is back. Serf, reconnect interval. */
+/** Interval between attempts to reconnect to failed members. Matches Serf. */
 export const RECONNECT_INTERVAL_MS = 30_000;

@@ -1,16 +1,18 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { Timing } from "./core/index.ts";
 
-/** What the configuration may change of a pool's timing (`gossip_lan`, `gossip_wan`); milliseconds and counts, `undefined` leaves a knob as it is. */
+/**
+ * Timing parameters that `gossip_lan` and `gossip_wan` can override. `undefined` keeps the default.
+ */
 export type TimingOverrides = {
   readonly [K in "gossipIntervalMs" | "gossipNodes" | "probeIntervalMs" | "probeTimeoutMs" | "suspicionMult" | "retransmitMult" | "reclaimMs"]?:
     | number
     | undefined;
 };
 
-/** Throws `bad-request` for a knob that is not a number above 0. */
+/** Applies overrides to a timing preset. Throws `bad-request` if a value is not positive. */
 export function withOverrides(timing: Timing, overrides: TimingOverrides): Timing {
-  const given = Object.entries(overrides).filter(([, value]) => value !== undefined);
-  for (const [name, value] of given) if (!((value ?? 0) > 0)) throw new BadRequestError(`Cannot use gossip setting ${name}: ${value} is not above 0`);
-  return { ...timing, ...Object.fromEntries(given) };
+  const defined = Object.entries(overrides).filter(([, value]) => value !== undefined);
+  for (const [name, value] of defined) if (!((value ?? 0) > 0)) throw new BadRequestError(`Cannot use gossip setting ${name}: ${value} is not above 0`);
+  return { ...timing, ...Object.fromEntries(defined) };
 }

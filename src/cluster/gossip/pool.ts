@@ -1,7 +1,7 @@
 import { pause } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { Coordinates } from "./coordinates.ts";
-import { type Address, type Coordinate, type DatagramMessage, distanceSeconds, type StreamMessage, spreadMs } from "./core/index.ts";
+import { type Address, type Coordinate, type DatagramMessage, distanceSeconds, type StreamMessage, estimateConvergenceMs } from "./core/index.ts";
 import { PoolEffects } from "./effects.ts";
 import { Engine } from "./engine.ts";
 import { filtersMatch } from "./filters.ts";
@@ -9,10 +9,10 @@ import { addressText } from "./ip.ts";
 import { PushPulls } from "./join.ts";
 import { KeyManager } from "./key-manager.ts";
 import { BROADCAST_TIMEOUT_MS, EVENT_BYTES, LEAVE_PROPAGATE_MS, RECONNECT_INTERVAL_MS, STREAM_USER_BYTES_MAX } from "./limits.ts";
-import { candidateOf, poolMember } from "./members.ts";
-import { packedTags } from "./meta.ts";
-import type { PoolParts } from "./parts.ts";
-import { QueryBook } from "./queries.ts";
+import { toMergeCandidate, toPoolMember } from "./members.ts";
+import { encodeNodeMeta } from "./meta.ts";
+import type { GossipPoolDeps } from "./deps.ts";
+import { QueryManager } from "./queries.ts";
 import { rejoin } from "./rejoin.ts";
 import type { Clocks } from "./snapshot.ts";
 import { SortedMembers } from "./sorted-members.ts";
@@ -33,20 +33,23 @@ import type {
 import { encodeMessage } from "./wire/memberlist.ts";
 import { decodeTags, encodeSerf } from "./wire/serf.ts";
 
-/** memberlist 1 to 5, speaking 2; Serf 2 to 5, speaking 4: what Consul 1.8.7 says of itself. */
+/**
+ * Protocol versions advertised by Consul 1.8.7: memberlist 1 to 5 (current 2) and Serf 2 to 5
+ * (current 4).
+ */
 const VERSIONS = Uint8Array.of(1, 5, 2, 2, 5, 4);
 const HOUR_MS = 3_600_000;
 
-/** One pool as this process sees it: the cores with the world around them. */
+/** A gossip pool: connects the protocol cores to the transport, snapshot file and listeners. */
 export class Pool implements Gossip {
   readonly name: string;
   readonly address: string;
   readonly keys: Keys;
-  readonly #parts: PoolParts;
-  readonly #sorted = new SortedMembers(poolMember);
+  readonly #deps: GossipPoolDeps;
+  readonly #sorted = new SortedMembers(toPoolMember);
   readonly #engine: Engine;
   readonly #coordinates: Coordinates;
-  readonly #queries: QueryBook;
+  readonly #queries: QueryManager;
   readonly #pushPulls: PushPulls;
   readonly #effects: PoolEffects;
   #tags: ReadonlyMap<string, string>;
@@ -54,36 +57,36 @@ export class Pool implements Gossip {
   readonly onSuspicion: Gossip["onSuspicion"] = (listener) => this.#effects.suspicions.listen(listener);
   #stopped = false;
 
-  constructor(parts: PoolParts) {
-    const { settings, platform, metrics } = parts;
-    this.#parts = parts;
+  constructor(deps: GossipPoolDeps) {
+    const { settings, platform, metrics } = deps;
+    this.#deps = deps;
     this.name = settings.name;
-    this.address = addressText(parts.address);
+    this.address = addressText(deps.address);
     this.#tags = settings.tags;
     this.#coordinates = new Coordinates(platform.random, metrics);
-    this.#effects = new PoolEffects(parts, this.#coordinates, () => ({ engine: this.#engine, queries: this.#queries, pushPulls: this.#pushPulls }));
-    this.#engine = this.#makeEngine();
+    this.#effects = new PoolEffects(deps, this.#coordinates, () => ({ engine: this.#engine, queries: this.#queries, pushPulls: this.#pushPulls }));
+    this.#engine = this.#createEngine();
     const { clock, random, network } = platform;
-    this.#queries = new QueryBook({ engine: this.#engine, clock, random, gossipIntervalMs: settings.timing.gossipIntervalMs, name: this.name });
+    this.#queries = new QueryManager({ engine: this.#engine, clock, random, gossipIntervalMs: settings.timing.gossipIntervalMs, name: this.name });
     this.keys = new KeyManager(this.#engine, this.#queries);
     this.#pushPulls = new PushPulls({
       engine: this.#engine,
-      transport: () => parts.transport,
+      transport: () => deps.transport,
       clock,
       network,
       metrics,
-      log: parts.rateLog,
+      log: deps.rateLog,
       streamTimeoutMs: settings.timing.streamTimeoutMs,
-      defaultPort: () => parts.address.port,
+      defaultPort: () => deps.address.port,
     });
   }
 
   get encrypted(): boolean {
-    return this.#parts.keyring.encrypted;
+    return this.#deps.keyring.encrypted;
   }
 
   get primaryKey(): string {
-    return this.#parts.keyring.list[0] ?? "";
+    return this.#deps.keyring.list[0] ?? "";
   }
 
   get stopped(): boolean {
@@ -91,10 +94,10 @@ export class Pool implements Gossip {
   }
 
   start(): void {
-    this.#parts.log.info("Started", { name: this.name, address: this.address, encrypted: this.encrypted });
+    this.#deps.log.info("Started", { name: this.name, address: this.address, encrypted: this.encrypted });
     this.#engine.start();
-    const { scope, remembered } = this.#parts;
-    if (remembered !== undefined) scope.spawn("rejoin", (signal) => rejoin(remembered, this.#rejoinParts(), signal));
+    const { scope, savedMembers: remembered } = this.#deps;
+    if (remembered !== undefined) scope.spawn("rejoin", (signal) => rejoin(remembered, this.#buildRejoinDeps(), signal));
   }
 
   members(): readonly PoolMember[] {
@@ -103,13 +106,13 @@ export class Pool implements Gossip {
 
   member(name: string): PoolMember | undefined {
     const member = this.#engine.serf.member(name);
-    return member === undefined ? undefined : poolMember(member);
+    return member === undefined ? undefined : toPoolMember(member);
   }
 
   localMember(): PoolMember {
-    const { ip, port } = this.#parts.address;
+    const { ip, port } = this.#deps.address;
     const none = { name: this.name, ip, port, tags: this.#tags, status: "none", statusLTime: 0n, versions: VERSIONS, goneMs: 0 } as const;
-    return this.member(this.name) ?? poolMember(none);
+    return this.member(this.name) ?? toPoolMember(none);
   }
 
   accusations(): readonly SuspicionNotice[] {
@@ -118,7 +121,7 @@ export class Pool implements Gossip {
 
   async join(addresses: readonly string[], options: { readonly ignoreOld?: boolean } = {}): Promise<JoinResult> {
     const result = await this.#pushPulls.join(addresses, options.ignoreOld ?? true);
-    for (const { address, message } of result.errors) this.#parts.rateLog.warn("join", "Cannot join", { address, error: message });
+    for (const { address, message } of result.errors) this.#deps.rateLog.warn("join", "Cannot join", { address, error: message });
     if (result.joined > 0) this.#engine.serfStep({ kind: "joined" });
     return result;
   }
@@ -134,22 +137,22 @@ export class Pool implements Gossip {
   }
 
   setTags(tags: ReadonlyMap<string, string>): void {
-    const meta = packedTags(tags);
+    const meta = encodeNodeMeta(tags);
     this.#tags = tags;
     this.#engine.step({ kind: "update-meta", meta });
   }
 
   fireEvent(name: string, payload: Uint8Array, options: { readonly coalesce?: boolean } = {}): void {
     const bytes = Buffer.byteLength(name) + payload.length;
-    const most = this.#parts.settings.eventBytesMax ?? EVENT_BYTES;
+    const maxBytes = this.#deps.settings.eventBytesMax ?? EVENT_BYTES;
     const message = { kind: "event", ltime: this.#engine.serf.clocks.event, name, payload, coalesce: options.coalesce ?? false } as const;
-    if (bytes > most || encodeSerf(message).length > most)
-      throw new BadRequestError(`Cannot fire event "${name}": it has ${bytes} bytes, at most ${most} are allowed, packing included`);
+    if (bytes > maxBytes || encodeSerf(message).length > maxBytes)
+      throw new BadRequestError(`Cannot fire event "${name}": it has ${bytes} bytes, at most ${maxBytes} are allowed, packing included`);
     this.#engine.serfStep({ ...message, kind: "fire" });
   }
 
   query(options: QueryOptions): QueryRun {
-    return this.#queries.ask(options);
+    return this.#queries.send(options);
   }
 
   coordinate(name: string = this.name): Coordinate | undefined {
@@ -174,7 +177,7 @@ export class Pool implements Gossip {
   }
 
   onQuery(listener: (query: PoolQuery) => void | Promise<void>): Disposable {
-    return this.#effects.asked.listen(listener);
+    return this.#effects.incomingQueries.listen(listener);
   }
 
   stats(): Readonly<Record<string, string>> {
@@ -182,15 +185,18 @@ export class Pool implements Gossip {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (!this.#stopped) this.#parts.log.info("Stopped", { name: this.name });
+    if (!this.#stopped) this.#deps.log.info("Stopped", { name: this.name });
     this.#stopped = true;
     this.#engine[Symbol.dispose]();
     this.#queries.close();
     this.#effects.close();
-    await this.#parts.scope[Symbol.asyncDispose]();
+    await this.#deps.scope[Symbol.asyncDispose]();
   }
 
-  /** The last Lamport times seen, for the file of members: one below what would be sent next. */
+  /**
+   * Returns the last observed Lamport times for the snapshot, which are one below the current
+   * clocks.
+   */
   clocksSeen(): Clocks {
     const { member, event, query } = this.#engine.serf.clocks;
     return { member: member - 1n, event: event - 1n, query: query - 1n };
@@ -207,7 +213,7 @@ export class Pool implements Gossip {
   onStream(message: StreamMessage): { readonly answer: StreamMessage | undefined; readonly after?: () => void } {
     switch (message.kind) {
       case "push-pull":
-        return { answer: this.#pushPulls.localState(message.join), after: () => void this.#merged(message) };
+        return { answer: this.#pushPulls.localState(message.join), after: () => void this.#mergeRemoteState(message) };
       case "ping":
         return { answer: message.node === "" || message.node === this.name ? { kind: "ack", seqNo: message.seqNo, payload: undefined } : undefined };
       case "user":
@@ -219,13 +225,13 @@ export class Pool implements Gossip {
     }
   }
 
-  #merged(message: StreamMessage & { kind: "push-pull" }): void {
-    const refusal = this.#pushPulls.merge(message, message.join, false);
-    if (refusal !== undefined) this.#parts.rateLog.warn("merge", "A list was not taken over", { reason: refusal });
+  #mergeRemoteState(message: StreamMessage & { kind: "push-pull" }): void {
+    const rejection = this.#pushPulls.merge(message, message.join, false);
+    if (rejection !== undefined) this.#deps.rateLog.warn("merge", "Rejected a peer's member list", { reason: rejection });
   }
 
-  #makeEngine(): Engine {
-    const { settings, platform, keyring, address, remembered } = this.#parts;
+  #createEngine(): Engine {
+    const { settings, platform, keyring, address, savedMembers: remembered } = this.#deps;
     const { timing, guard } = settings;
     const random = (below: number): number => platform.random.int(below);
     const common = { name: settings.name, address, random };
@@ -234,7 +240,7 @@ export class Pool implements Gossip {
       gossip: {
         ...common,
         timing,
-        meta: packedTags(settings.tags),
+        meta: encodeNodeMeta(settings.tags),
         versions: VERSIONS,
         encode: encodeMessage,
         ackPayload: () => this.#coordinates.payload(),
@@ -242,8 +248,8 @@ export class Pool implements Gossip {
         ...(guard === undefined
           ? {}
           : {
-              refuse: (node) => guard.refuse(candidateOf(node, address)),
-              refuseList: (nodes) => guard.refuseList?.(nodes.map((node) => candidateOf(node, address))),
+              refuse: (node) => guard.refuse(toMergeCandidate(node, address)),
+              refuseList: (nodes) => guard.refuseList?.(nodes.map((node) => toMergeCandidate(node, address))),
             }),
       },
       serf: {
@@ -254,7 +260,7 @@ export class Pool implements Gossip {
         retransmitMult: timing.retransmitMult,
         gossipIntervalMs: timing.gossipIntervalMs,
         wrap: (message) => encodeMessage({ kind: "user", payload: encodeSerf(message) }),
-        tagsOf: decodeTags,
+        decodeTags,
         matches: (filters) => filtersMatch(filters, this.name, this.#tags),
         ...(remembered === undefined || remembered.clocks.member === 0n ? {} : { clocks: remembered.clocks }),
       },
@@ -262,31 +268,31 @@ export class Pool implements Gossip {
     });
   }
 
-  #rejoinParts(): Parameters<typeof rejoin>[1] {
-    const { log, platform, settings } = this.#parts;
+  #buildRejoinDeps(): Parameters<typeof rejoin>[1] {
+    const { log, platform, settings } = this.#deps;
     const { clock, random } = platform;
     const againMs = settings.reconnectIntervalMs ?? RECONNECT_INTERVAL_MS;
-    return { self: this.name, pushPulls: this.#pushPulls, clock, random, log, againMs, alone: () => this.#engine.gossip.aliveCount < 2 };
+    return { self: this.name, pushPulls: this.#pushPulls, clock, random, log, retryIntervalMs: againMs, alone: () => this.#engine.gossip.aliveCount < 2 };
   }
 
   async #leave(): Promise<void> {
-    const { file, log, settings } = this.#parts;
+    const { file, log, settings } = this.#deps;
     if (this.#stopped) return;
     log.info("Leaving", { name: this.name });
     const alone = this.#engine.gossip.aliveCount < 2;
     file?.leave();
     this.#engine.step({ kind: "hurry" });
-    await this.#told("leave-told", () => this.#engine.serfStep({ kind: "leave" }), alone);
-    await this.#told("left", () => void this.#engine.step({ kind: "leave" }), false);
-    const spread = Math.min(LEAVE_PROPAGATE_MS, spreadMs(settings.timing, this.#engine.gossip.size));
-    if (!alone) await pause(this.#parts.platform.clock, settings.leavePropagateMs ?? spread, this.#parts.scope.signal);
+    await this.#broadcastAndWait("leave-told", () => this.#engine.serfStep({ kind: "leave" }), alone);
+    await this.#broadcastAndWait("left", () => void this.#engine.step({ kind: "leave" }), false);
+    const spread = Math.min(LEAVE_PROPAGATE_MS, estimateConvergenceMs(settings.timing, this.#engine.gossip.size));
+    if (!alone) await pause(this.#deps.platform.clock, settings.leavePropagateMs ?? spread, this.#deps.scope.signal);
     await this[Symbol.asyncDispose]();
   }
 
-  /** Begins something that is to be told to all and waits until it has been, or long enough. */
-  async #told(what: "left" | "leave-told", begin: () => void, alone: boolean): Promise<void> {
+  /** Starts a broadcast and waits until it completes or times out. */
+  async #broadcastAndWait(what: "left" | "leave-told", begin: () => void, alone: boolean): Promise<void> {
     await new Promise<void>((resolve) => {
-      const timer = this.#parts.platform.clock.after(alone ? 0 : BROADCAST_TIMEOUT_MS, resolve);
+      const timer = this.#deps.platform.clock.after(alone ? 0 : BROADCAST_TIMEOUT_MS, resolve);
       this.#effects.waiting.set(what, () => {
         timer[Symbol.dispose]();
         resolve();

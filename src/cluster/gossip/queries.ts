@@ -2,43 +2,43 @@ import type { Clock, Random } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { defaultQueryTimeoutMs, type Query } from "./core/index.ts";
 import type { Engine } from "./engine.ts";
-import { ANSWER_BYTES_MAX, OPEN_QUERIES_MAX, QUERY_BYTES_MAX, RELAY_FACTOR_MAX } from "./limits.ts";
-import { Answers } from "./query-run.ts";
+import { QUERY_RESPONSE_MAX_BYTES, OPEN_QUERIES_MAX, QUERY_BYTES_MAX, RELAY_FACTOR_MAX } from "./limits.ts";
+import { QueryResponseStream } from "./query-run.ts";
 import type { QueryOptions } from "./types.ts";
 import { encodeFilter, encodeSerf } from "./wire/serf.ts";
 
-/** Query ids are 31 bits at random. */
-const ID_BELOW = 2 ** 31;
+/** Query IDs are random 31-bit integers. */
+const ID_LIMIT = 2 ** 31;
 const NO_BYTES = new Uint8Array();
 
-/** Questions of this node under way, and answers of this node on their way out. */
-export class QueryBook {
+/** Tracks this node's outgoing queries and sends its responses to incoming ones. */
+export class QueryManager {
   readonly #engine: Engine;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #gossipIntervalMs: number;
   readonly #name: string;
-  readonly #open = new Map<number, Answers>();
+  readonly #open = new Map<number, QueryResponseStream>();
 
-  constructor(parts: { readonly engine: Engine; readonly clock: Clock; readonly random: Random; readonly gossipIntervalMs: number; readonly name: string }) {
-    this.#engine = parts.engine;
-    this.#clock = parts.clock;
-    this.#random = parts.random;
-    this.#gossipIntervalMs = parts.gossipIntervalMs;
-    this.#name = parts.name;
+  constructor(deps: { readonly engine: Engine; readonly clock: Clock; readonly random: Random; readonly gossipIntervalMs: number; readonly name: string }) {
+    this.#engine = deps.engine;
+    this.#clock = deps.clock;
+    this.#random = deps.random;
+    this.#gossipIntervalMs = deps.gossipIntervalMs;
+    this.#name = deps.name;
   }
 
-  ask(options: QueryOptions): Answers {
+  send(options: QueryOptions): QueryResponseStream {
     const { gossip, serf } = this.#engine;
     const relayFactor = options.relayFactor ?? 0;
     if (!Number.isInteger(relayFactor) || relayFactor < 0 || relayFactor > RELAY_FACTOR_MAX)
-      throw new BadRequestError(`Cannot ask: relay factor ${relayFactor} is not 0 to ${RELAY_FACTOR_MAX}`);
-    if (this.#open.size >= OPEN_QUERIES_MAX) throw new KvorumError("too-many-requests", `Cannot ask: ${OPEN_QUERIES_MAX} queries are already running`);
+      throw new BadRequestError(`Cannot send query: relay factor ${relayFactor} is not between 0 and ${RELAY_FACTOR_MAX}`);
+    if (this.#open.size >= OPEN_QUERIES_MAX) throw new KvorumError("too-many-requests", `Cannot send query: ${OPEN_QUERIES_MAX} queries are already running`);
     const timeoutMs = Math.max(1, options.timeoutMs ?? defaultQueryTimeoutMs(this.#gossipIntervalMs, gossip.aliveCount));
-    let id = this.#random.int(ID_BELOW);
-    while (this.#open.has(id)) id = this.#random.int(ID_BELOW);
+    let id = this.#random.int(ID_LIMIT);
+    while (this.#open.has(id)) id = this.#random.int(ID_LIMIT);
     const filters = options.filters === undefined || options.filters.length === 0 ? undefined : options.filters.map(encodeFilter);
-    const asking = { id, name: options.name, payload: options.payload, filters, wantAcks: options.wantAcks ?? false, relayFactor, timeoutMs };
+    const request = { id, name: options.name, payload: options.payload, filters, wantAcks: options.wantAcks ?? false, relayFactor, timeoutMs };
     const bytes = encodeSerf({
       kind: "query",
       ltime: serf.clocks.query,
@@ -47,18 +47,18 @@ export class QueryBook {
       sourceNode: this.#name,
       flags: 1,
       timeoutNs: BigInt(Math.round(timeoutMs)) * 1_000_000n,
-      ...asking,
+      ...request,
     }).length;
     if (bytes > QUERY_BYTES_MAX)
-      throw new BadRequestError(`Cannot ask "${options.name}": the query has ${bytes} bytes, at most ${QUERY_BYTES_MAX} are allowed`);
-    const answers = new Answers(timeoutMs, () => void this.#open.delete(id));
-    this.#open.set(id, answers);
-    this.#engine.serfStep({ kind: "ask", query: asking });
-    return answers;
+      throw new BadRequestError(`Cannot send query "${options.name}": it has ${bytes} bytes, at most ${QUERY_BYTES_MAX} are allowed`);
+    const responses = new QueryResponseStream(timeoutMs, () => void this.#open.delete(id));
+    this.#open.set(id, responses);
+    this.#engine.serfStep({ kind: "ask", query: request });
+    return responses;
   }
 
-  answered(answer: { readonly id: number; readonly from: string; readonly ack: boolean; readonly payload: Uint8Array | undefined }): void {
-    this.#open.get(answer.id)?.push({ from: answer.from, ack: answer.ack, payload: answer.payload ?? NO_BYTES });
+  handleResponse(response: { readonly id: number; readonly from: string; readonly ack: boolean; readonly payload: Uint8Array | undefined }): void {
+    this.#open.get(response.id)?.push({ from: response.from, ack: response.ack, payload: response.payload ?? NO_BYTES });
   }
 
   done(id: number): void {
@@ -67,16 +67,16 @@ export class QueryBook {
   }
 
   close(): void {
-    for (const answers of this.#open.values()) answers.end();
+    for (const responses of this.#open.values()) responses.end();
     this.#open.clear();
   }
 
-  /** Sends this node's answer to somebody's query. */
+  /** Sends a response to a received query. */
   respond(query: Query, deadlineMs: number, payload: Uint8Array): void {
-    if (this.#clock.now() > deadlineMs) throw new KvorumError("timeout", `Cannot answer "${query.name}": its time is up`);
+    if (this.#clock.now() > deadlineMs) throw new KvorumError("timeout", `Cannot respond to query "${query.name}": its deadline has passed`);
     const bytes = encodeSerf({ kind: "response", ltime: query.ltime, id: query.id, from: this.#name, flags: 0, payload }).length;
-    if (bytes > ANSWER_BYTES_MAX)
-      throw new BadRequestError(`Cannot answer "${query.name}": the answer has ${bytes} bytes, at most ${ANSWER_BYTES_MAX} are allowed`);
+    if (bytes > QUERY_RESPONSE_MAX_BYTES)
+      throw new BadRequestError(`Cannot respond to query "${query.name}": the response has ${bytes} bytes, at most ${QUERY_RESPONSE_MAX_BYTES} are allowed`);
     this.#engine.serfStep({ kind: "answer", query, payload });
   }
 }

@@ -1,11 +1,11 @@
-import { QUERY_ANSWERS_MAX } from "./limits.ts";
-import type { QueryAnswer, QueryRun } from "./types.ts";
+import { QUERY_RESPONSES_MAX } from "./limits.ts";
+import type { PoolQueryResponse, QueryRun } from "./types.ts";
 
-/** Answers of one query as a stream to read once; it ends when the query's time is up or it is disposed. */
-export class Answers implements QueryRun {
+/** A single-use stream of a query's responses. Ends at the deadline or on disposal. */
+export class QueryResponseStream implements QueryRun {
   readonly timeoutMs: number;
   readonly #onDispose: () => void;
-  readonly #waiting: QueryAnswer[] = [];
+  readonly #waiting: PoolQueryResponse[] = [];
   #wake: (() => void) | undefined;
   #ended = false;
 
@@ -14,9 +14,9 @@ export class Answers implements QueryRun {
     this.#onDispose = onDispose;
   }
 
-  push(answer: QueryAnswer): void {
-    if (this.#ended || this.#waiting.length >= QUERY_ANSWERS_MAX) return;
-    this.#waiting.push(answer);
+  push(response: PoolQueryResponse): void {
+    if (this.#ended || this.#waiting.length >= QUERY_RESPONSES_MAX) return;
+    this.#waiting.push(response);
     this.#wake?.();
   }
 
@@ -25,10 +25,10 @@ export class Answers implements QueryRun {
     this.#wake?.();
   }
 
-  async *[Symbol.asyncIterator](): AsyncGenerator<QueryAnswer, void, undefined> {
+  async *[Symbol.asyncIterator](): AsyncGenerator<PoolQueryResponse, void, undefined> {
     for (;;) {
-      const answer = this.#waiting.shift();
-      if (answer !== undefined) yield answer;
+      const response = this.#waiting.shift();
+      if (response !== undefined) yield response;
       else if (this.#ended) return;
       else
         await new Promise<void>((resolve) => {

@@ -5,7 +5,7 @@ import { messageOf } from "../../lib/util/errors.ts";
 import type { LamportTime } from "./core/index.ts";
 import { SNAPSHOT_BYTES_MAX, SNAPSHOT_BYTES_PER_MEMBER, SNAPSHOT_COMPACT_BYTES, SNAPSHOT_FLUSH_MS } from "./limits.ts";
 import type { GossipMetrics } from "./metrics.ts";
-import type { RateLog } from "./rate-log.ts";
+import type { GossipRateLimitedLog } from "./rate-log.ts";
 
 export interface Clocks {
   readonly member: LamportTime;
@@ -13,25 +13,31 @@ export interface Clocks {
   readonly query: LamportTime;
 }
 
-/** What the last process wrote down: who was alive where (`ip:port`), who had failed, and the last Lamport times it saw. */
+/**
+ * State restored from the snapshot: alive and failed members with their `ip:port`, and the last
+ * observed Lamport times.
+ */
 export interface SavedMembers {
   readonly alive: ReadonlyMap<string, string>;
-  /** They may be back by now: whoever was cut off and restarted knows nobody else. */
+  /** Retained because a node that restarts after a partition may know no other members. */
   readonly failed: ReadonlyMap<string, string>;
   readonly clocks: Clocks;
 }
 
-interface Parts {
+interface SnapshotFileDeps {
   readonly files: Files;
   readonly clock: Clock;
   readonly metrics: GossipMetrics;
-  readonly log: RateLog;
+  readonly log: GossipRateLimitedLog;
   readonly rejoinAfterLeave: boolean;
-  /** The last times seen, now. */
+  /** Returns the last observed Lamport times. */
   readonly clocks: () => Clocks;
 }
 
-/** Reads Serf's file of members. Lines it does not know are passed over; a torn last line is lost and no more. Failed members are comments to Serf. */
+/**
+ * Parses a Serf snapshot, ignoring unknown lines and a torn last line. Failed members are stored in
+ * lines that Serf treats as comments.
+ */
 export function readSnapshot(text: string, rejoinAfterLeave: boolean): SavedMembers {
   const alive = new Map<string, string>();
   const failed = new Map<string, string>();
@@ -59,10 +65,13 @@ function withClock(clocks: Clocks, line: string): Clocks {
   return clocks;
 }
 
-/** The file of members: appended as the pool changes, written anew when it has grown. Losing it costs an automatic rejoin, so failures are only told. */
+/**
+ * The Serf snapshot file, appended on membership changes and compacted when large. Write errors are
+ * only logged, since the file is needed only for automatic rejoin.
+ */
 export class SnapshotFile implements AsyncDisposable {
   readonly #path: string;
-  readonly #parts: Parts;
+  readonly #deps: SnapshotFileDeps;
   readonly #alive = new Map<string, string>();
   readonly #failed = new Map<string, string>();
   #pending: string[] = [];
@@ -74,18 +83,21 @@ export class SnapshotFile implements AsyncDisposable {
   #closed = false;
   #left = false;
 
-  private constructor(path: string, parts: Parts) {
+  private constructor(path: string, deps: SnapshotFileDeps) {
     this.#path = path;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
-  /** Gives what was remembered as well. Rejects with `disk` when the file is there but cannot be read. */
-  static async open(path: string, parts: Parts): Promise<{ readonly file: SnapshotFile; readonly remembered: SavedMembers }> {
-    await parts.files.makeFolder(dirname(path));
-    const size = (await parts.files.size(path)) ?? 0;
-    const text = size > SNAPSHOT_BYTES_MAX ? "" : ((await parts.files.read(path))?.toString("utf8") ?? "");
-    const remembered = readSnapshot(text, parts.rejoinAfterLeave);
-    const file = new SnapshotFile(path, parts);
+  /**
+   * Opens the file and returns its saved state. Rejects with `disk` if it exists but cannot be
+   * read.
+   */
+  static async open(path: string, deps: SnapshotFileDeps): Promise<{ readonly file: SnapshotFile; readonly remembered: SavedMembers }> {
+    await deps.files.makeFolder(dirname(path));
+    const size = (await deps.files.size(path)) ?? 0;
+    const text = size > SNAPSHOT_BYTES_MAX ? "" : ((await deps.files.read(path))?.toString("utf8") ?? "");
+    const remembered = readSnapshot(text, deps.rejoinAfterLeave);
+    const file = new SnapshotFile(path, deps);
     for (const [name, address] of remembered.alive) file.#alive.set(name, address);
     for (const [name, address] of remembered.failed) file.#failed.set(name, address);
     return { file, remembered };
@@ -100,20 +112,20 @@ export class SnapshotFile implements AsyncDisposable {
 
   failed(name: string, address: string): void {
     if (name.includes("\n") || this.#failed.get(name) === address) return;
-    this.gone(name);
+    this.remove(name);
     this.#failed.set(name, address);
     this.#append(`# failed: ${name} ${address}`);
   }
 
-  /** It has left, or is forgotten. */
-  gone(name: string): void {
+  /** Records that a member left or was reaped. */
+  remove(name: string): void {
     const known = [this.#alive.delete(name), this.#failed.delete(name)];
     if (known.includes(true)) this.#append(`not-alive: ${name}`);
   }
 
-  /** After this the file says that we went in peace. */
+  /** Records a graceful leave. */
   leave(): void {
-    if (!this.#parts.rejoinAfterLeave) for (const map of [this.#alive, this.#failed]) map.clear();
+    if (!this.#deps.rejoinAfterLeave) for (const map of [this.#alive, this.#failed]) map.clear();
     this.#append("leave");
     this.#left = true;
   }
@@ -130,31 +142,31 @@ export class SnapshotFile implements AsyncDisposable {
   #append(line: string): void {
     if (this.#closed || this.#left) return;
     this.#pending.push(line);
-    this.#timer ??= this.#parts.clock.after(SNAPSHOT_FLUSH_MS, () => {
+    this.#timer ??= this.#deps.clock.after(SNAPSHOT_FLUSH_MS, () => {
       this.#timer = undefined;
       this.#flush();
     });
   }
 
   #flush(): void {
-    const { log } = this.#parts;
+    const { log } = this.#deps;
     this.#work = this.#work
       .then(() => this.#write())
       .catch((error: unknown) => {
         passBugs(error);
-        this.#writer = undefined; // written anew the next time
-        log.warn("snapshot", "Cannot write the file of members", { path: this.#path, error: messageOf(error) });
+        this.#writer = undefined; // forces a rewrite on the next flush
+        log.warn("snapshot", "Failed to write the Serf snapshot", { path: this.#path, error: messageOf(error) });
       });
   }
 
   async #write(): Promise<void> {
-    const { clock, metrics } = this.#parts;
+    const { clock, metrics } = this.#deps;
     const began = clock.now();
     const lines = this.#pending;
     this.#pending = [];
-    const most = Math.max(SNAPSHOT_COMPACT_BYTES, SNAPSHOT_BYTES_PER_MEMBER * (this.#alive.size + this.#failed.size));
-    if (this.#writer === undefined || this.#bytes > most) {
-      await this.#writeAnew(lines.includes("leave"));
+    const maxBytes = Math.max(SNAPSHOT_COMPACT_BYTES, SNAPSHOT_BYTES_PER_MEMBER * (this.#alive.size + this.#failed.size));
+    if (this.#writer === undefined || this.#bytes > maxBytes) {
+      await this.#compact(lines.includes("leave"));
       metrics.snapshotCompact.observe(clock.now() - began);
       return;
     }
@@ -165,9 +177,12 @@ export class SnapshotFile implements AsyncDisposable {
     metrics.snapshotAppend.observe(clock.now() - began);
   }
 
-  /** Beside the old one, then in its place; the writer goes on in the new one. */
-  async #writeAnew(left: boolean): Promise<void> {
-    const { files } = this.#parts;
+  /**
+   * Rewrites the snapshot to a temporary file and renames it into place. Later appends go to the
+   * new file.
+   */
+  async #compact(left: boolean): Promise<void> {
+    const { files } = this.#deps;
     await this.#writer?.close();
     this.#writer = undefined;
     this.#written = { member: -1n, event: -1n, query: -1n };
@@ -183,7 +198,7 @@ export class SnapshotFile implements AsyncDisposable {
   }
 
   #clockLines(): readonly string[] {
-    const now = this.#parts.clocks();
+    const now = this.#deps.clocks();
     const old = this.#written;
     this.#written = now;
     return [

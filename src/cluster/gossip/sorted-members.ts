@@ -2,7 +2,10 @@ interface Named {
   readonly name: string;
 }
 
-/** Members in the order of their names. Among thousands only a few change between two looks, so only those are converted and put in their places. */
+/**
+ * Keeps members sorted by name. Converts and repositions only changed members, since few change
+ * between calls in a large pool.
+ */
 export class SortedMembers<Source extends Named, Member extends Named> {
   readonly #convert: (source: Source) => Member;
   #source: readonly Source[] = [];
@@ -12,15 +15,20 @@ export class SortedMembers<Source extends Named, Member extends Named> {
     this.#convert = convert;
   }
 
-  /** A member that has changed has to be another object. Gives the same list as before when none has. */
+  /**
+   * Returns the sorted list, reusing the previous array if nothing changed. Changes are detected by
+   * object identity.
+   */
   of(source: readonly Source[]): readonly Member[] {
-    this.#sorted = this.#updated(source) ?? source.map((one) => this.#convert(one)).sort((a, b) => (a.name < b.name ? -1 : 1));
+    this.#sorted = this.#updateIncrementally(source) ?? source.map((one) => this.#convert(one)).sort((a, b) => (a.name < b.name ? -1 : 1));
     this.#source = source;
     return this.#sorted;
   }
 
-  /** `undefined`: a member is gone, or most are new. */
-  #updated(source: readonly Source[]): readonly Member[] | undefined {
+  /**
+   * Updates the list incrementally. Returns `undefined` if a member was removed or most are new.
+   */
+  #updateIncrementally(source: readonly Source[]): readonly Member[] | undefined {
     if (source.length < this.#source.length || source.length > 2 * this.#source.length) return undefined;
     let sorted: Member[] | undefined;
     for (let at = 0; at < source.length; at++) {
@@ -29,13 +37,13 @@ export class SortedMembers<Source extends Named, Member extends Named> {
       if (Object.is(before, after)) continue;
       if (before !== undefined && before.name !== after.name) return undefined;
       sorted ??= this.#sorted.slice();
-      sorted.splice(placeOf(sorted, after.name), before === undefined ? 0 : 1, this.#convert(after));
+      sorted.splice(findInsertionIndex(sorted, after.name), before === undefined ? 0 : 1, this.#convert(after));
     }
     return sorted ?? this.#sorted;
   }
 }
 
-function placeOf(sorted: readonly Named[], name: string): number {
+function findInsertionIndex(sorted: readonly Named[], name: string): number {
   let [low, high] = [0, sorted.length];
   while (low < high) {
     const middle = (low + high) >>> 1;

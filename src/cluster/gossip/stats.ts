@@ -1,7 +1,7 @@
 import type { Coordinates } from "./coordinates.ts";
 import type { Engine } from "./engine.ts";
 
-/** The figures of a pool, under Serf's names. */
+/** Returns pool statistics with Serf's key names. */
 export function poolStats({ gossip, serf }: Engine, coordinates: Coordinates, encrypted: boolean): Readonly<Record<string, string>> {
   const members = serf.members();
   const { clocks, queued } = serf;

@@ -4,16 +4,16 @@ import type { StreamMessage } from "./core/index.ts";
 import type { Keyring } from "./keyring.ts";
 import { STREAM_BYTES_MAX, STREAMS_MAX } from "./limits.ts";
 import type { GossipMetrics } from "./metrics.ts";
-import type { RateLog } from "./rate-log.ts";
-import { encodeStream, StreamReader, StreamRefusal } from "./wire/envelope.ts";
+import type { GossipRateLimitedLog } from "./rate-log.ts";
+import { encodeStream, StreamReader, StreamRejectedError } from "./wire/envelope.ts";
 import { WireError } from "./wire/error.ts";
 
-/** What a pool's transport works with, its streams included. */
-export interface TransportParts {
+/** Dependencies of the gossip transport and its streams. */
+export interface GossipTransportDeps {
   readonly platform: Platform;
   readonly keyring: Keyring;
   readonly metrics: GossipMetrics;
-  readonly log: RateLog;
+  readonly log: GossipRateLimitedLog;
   readonly compress: boolean;
   readonly streamTimeoutMs: number;
 }
@@ -22,50 +22,53 @@ const NO_BYTES = new Uint8Array();
 
 type Serve = (message: StreamMessage) => { readonly answer: StreamMessage | undefined; readonly after?: () => void };
 
-/** Streams from outside: one message in, at most one out, and the end. Bounded in number, in bytes and in time. */
+/**
+ * Serves inbound TCP streams, each with one request and at most one response. Limits their count,
+ * size and duration.
+ */
 export class StreamServer {
-  readonly #parts: TransportParts;
+  readonly #deps: GossipTransportDeps;
   readonly #serve: Serve;
   #open = 0;
   #bytes = 0;
 
-  constructor(parts: TransportParts, serve: Serve) {
-    this.#parts = parts;
+  constructor(deps: GossipTransportDeps, serve: Serve) {
+    this.#deps = deps;
     this.#serve = serve;
   }
 
   accept(connection: Connection): ConnectionHandlers {
-    const { metrics, platform, keyring, streamTimeoutMs } = this.#parts;
+    const { metrics, platform, keyring, streamTimeoutMs } = this.#deps;
     metrics.tcpAccept.add(1);
     this.#open++;
-    const reader = new StreamReader(keyring.opening);
-    let held = 0;
+    const reader = new StreamReader(keyring.decryption);
+    let bufferedBytes = 0;
     let done = false;
     const deadline = platform.clock.after(streamTimeoutMs, () => {
-      if (!done) this.#unread(connection, `it was not done in ${streamTimeoutMs} ms`);
+      if (!done) this.#reportBadStream(connection, `timed out after ${streamTimeoutMs} ms`);
       done = true;
       connection.destroy();
     });
     const release = (): void => {
-      this.#bytes -= held;
-      held = 0;
+      this.#bytes -= bufferedBytes;
+      bufferedBytes = 0;
     };
-    if (this.#open > STREAMS_MAX) this.#tooMuch(connection);
+    if (this.#open > STREAMS_MAX) this.#rejectOverload(connection);
     return {
       onData: (bytes) => {
         if (done) return;
-        held += bytes.length;
+        bufferedBytes += bytes.length;
         this.#bytes += bytes.length;
         if (this.#open > STREAMS_MAX || this.#bytes > STREAM_BYTES_MAX) {
           done = true;
-          return this.#tooMuch(connection);
+          return this.#rejectOverload(connection);
         }
-        done = this.#take(connection, reader, bytes);
+        done = this.#handleData(connection, reader, bytes);
         if (done) release();
       },
       onClose: () => {
         this.#open--;
-        if (!done && held > 0) this.#unread(connection, "it ended in the middle of a message");
+        if (!done && bufferedBytes > 0) this.#reportBadStream(connection, "it ended in the middle of a message");
         done = true;
         release();
         deadline[Symbol.dispose]();
@@ -73,56 +76,56 @@ export class StreamServer {
     };
   }
 
-  #tooMuch(connection: Connection): void {
-    this.#parts.metrics.streamsRefused.add(1);
-    this.#parts.log.warn("streams", "A stream was closed since too much is under way", { from: connection.remote, open: this.#open, bytes: this.#bytes });
+  #rejectOverload(connection: Connection): void {
+    this.#deps.metrics.streamsRefused.add(1);
+    this.#deps.log.warn("streams", "Rejected a stream because the connection or buffer limit was reached", { from: connection.remote, open: this.#open, bytes: this.#bytes });
     connection.destroy();
   }
 
-  #unread(connection: Connection, error: string): void {
-    this.#parts.metrics.badMessages.add(1);
-    this.#parts.log.warn("stream", "A stream could not be read", { from: connection.remote, error });
+  #reportBadStream(connection: Connection, error: string): void {
+    this.#deps.metrics.badMessages.add(1);
+    this.#deps.log.warn("stream", "Failed to decode a stream", { from: connection.remote, error });
   }
 
-  /** True when the stream has said what it had to say. */
-  #take(connection: Connection, reader: StreamReader, bytes: Buffer): boolean {
+  /** Processes received bytes. Returns true once the request is complete or has failed. */
+  #handleData(connection: Connection, reader: StreamReader, bytes: Buffer): boolean {
     try {
       const message = reader.push(bytes, false);
       if (message === undefined) return false;
       const { answer, after } = this.#serve(message);
-      if (answer !== undefined) this.#answer(connection, answer);
+      if (answer !== undefined) this.#respond(connection, answer);
       else connection.end();
       after?.();
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
-      this.#unread(connection, error.message);
-      if (error instanceof StreamRefusal) this.#answer(connection, { kind: "error", error: error.message });
+      this.#reportBadStream(connection, error.message);
+      if (error instanceof StreamRejectedError) this.#respond(connection, { kind: "error", error: error.message });
       else connection.destroy();
     }
     return true;
   }
 
-  #answer(connection: Connection, message: StreamMessage): void {
-    const { compress, keyring, metrics } = this.#parts;
-    const bytes = encodeStream(message, { compress, sealing: keyring.sealing });
+  #respond(connection: Connection, message: StreamMessage): void {
+    const { compress, keyring, metrics } = this.#deps;
+    const bytes = encodeStream(message, { compress, sealing: keyring.encryption });
     metrics.tcpSent.add(bytes.length);
     connection.write(bytes);
     connection.end();
   }
 }
 
-interface RequestParts extends TransportParts {
+interface StreamRequestOptions extends GossipTransportDeps {
   readonly timeoutMs: number;
-  /** What gives up requests, while they are under way; called when the pool closes. */
-  readonly underWay: Set<() => void>;
+  /** Cancel functions of in-flight requests, called when the pool closes. */
+  readonly inFlight: Set<() => void>;
 }
 
-/** Opens a stream, says `message` and waits for the one answer, all within `timeoutMs`. */
-export function streamRequest(address: string, message: StreamMessage, parts: RequestParts): Promise<StreamMessage> {
-  const { platform, keyring, compress, metrics, timeoutMs, underWay } = parts;
+/** Opens a stream, sends `message` and waits for the response, all within `timeoutMs`. */
+export function streamRequest(address: string, message: StreamMessage, deps: StreamRequestOptions): Promise<StreamMessage> {
+  const { platform, keyring, compress, metrics, timeoutMs, inFlight: underWay } = deps;
   metrics.tcpConnect.add(1);
   return new Promise((resolve, reject) => {
-    const reader = new StreamReader(keyring.opening);
+    const reader = new StreamReader(keyring.decryption);
     let open: Connection | undefined;
     let cancelConnect = (): void => undefined;
     let settled = false;
@@ -130,15 +133,15 @@ export function streamRequest(address: string, message: StreamMessage, parts: Re
       if (settled) return;
       settled = true;
       deadline[Symbol.dispose]();
-      underWay.delete(giveUp);
+      underWay.delete(abort);
       cancelConnect();
       open?.destroy();
       if (outcome instanceof KvorumError) reject(outcome);
       else resolve(outcome);
     };
-    const giveUp = (): void => settle(new KvorumError("unavailable", "The pool was closed"));
-    underWay.add(giveUp);
-    const deadline = platform.clock.after(timeoutMs, () => settle(new KvorumError("timeout", `No answer from ${address} in ${timeoutMs} ms`)));
+    const abort = (): void => settle(new KvorumError("unavailable", "The pool was closed"));
+    underWay.add(abort);
+    const deadline = platform.clock.after(timeoutMs, () => settle(new KvorumError("timeout", `No response from ${address} in ${timeoutMs} ms`)));
     const take = (bytes: Uint8Array, ended: boolean): void => {
       try {
         const answer = reader.push(bytes, ended);
@@ -177,7 +180,7 @@ export function streamRequest(address: string, message: StreamMessage, parts: Re
         (connection) => {
           open = connection;
           if (settled) return connection.destroy();
-          const bytes = encodeStream(message, { compress, sealing: keyring.sealing });
+          const bytes = encodeStream(message, { compress, sealing: keyring.encryption });
           metrics.tcpSent.add(bytes.length);
           connection.write(bytes);
         },

@@ -1,13 +1,13 @@
 import type { Coordinate, LamportTime, QueryFilter, SerfStatus, Timing } from "./core/index.ts";
 
-/** Three versions of a protocol: what a member could speak, and what it does speak. */
+/** The supported and current versions of a protocol. */
 export interface VersionRange {
   readonly min: number;
   readonly max: number;
   readonly current: number;
 }
 
-/** A member of a pool as Serf has it. */
+/** A Serf pool member. */
 export interface PoolMember {
   readonly name: string;
   /** IPv4 or IPv6, as text. */
@@ -19,7 +19,7 @@ export interface PoolMember {
   readonly protocol: VersionRange;
   /** Serf's protocol. */
   readonly delegate: VersionRange;
-  /** When it failed or left, by the platform's monotonic clock; `undefined` while it is in the pool. */
+  /** Monotonic time at which the member failed or left, or `undefined` while it is in the pool. */
   readonly goneSinceMs: number | undefined;
 }
 
@@ -37,132 +37,153 @@ export interface PoolEvent {
   readonly coalesce: boolean;
 }
 
-/** A question of somebody in the pool, other than those the pool answers by itself. */
+/** An incoming query, excluding Serf's internal ones. */
 export interface PoolQuery {
   readonly name: string;
   readonly payload: Uint8Array;
   readonly from: string;
-  /** Sends the answer; once, before the query's time is up. Throws `bad-request` when it is too large, `timeout` when it is too late. */
+  /**
+   * Sends the response. Call at most once. Throws `bad-request` if it is too large, or `timeout`
+   * after the deadline.
+   */
   respond(payload: Uint8Array): void;
 }
 
-/** Somebody else claims a name that is taken. */
+/** Reported when a node claims a name that is already in use. */
 export interface NameConflict {
   readonly name: string;
-  /** `ip:port` of who has it, and of who wants it. */
+  /** The `ip:port` of the current holder and of the claimant. */
   readonly holder: string;
   readonly claimant: string;
   /** True when it is this node's own name. */
   readonly own: boolean;
 }
 
-/** What a guard sees of a node that wants in. */
+/** A node that a merge guard is asked to admit. */
 export interface Candidate {
   readonly name: string;
   readonly ip: string;
   readonly port: number;
   readonly tags: ReadonlyMap<string, string>;
-  /** True when it is listed as dead or left: it is in nobody's way. */
+  /** True if it is listed as dead or left, so it cannot conflict with other members. */
   readonly gone: boolean;
 }
 
-/** Who may be in a pool. Each gives the reason for a refusal. Asked often: must be quick and must not throw. */
+/**
+ * Decides which nodes may join a pool. Each method returns a rejection reason or `undefined`. They
+ * are called often, so they must be fast and must not throw.
+ */
 export interface MergeGuard {
-  /** Asked of every node that somebody calls alive. */
+  /** Called for every node that is reported alive. */
   refuse(node: Candidate): string | undefined;
-  /** Asked of the whole list that comes with a join, after `refuse` has passed each. */
+  /** Called with a join's full member list after each entry has passed `refuse`. */
   refuseList?(nodes: readonly Candidate[]): string | undefined;
 }
 
 export interface EncryptionSettings {
   /** 16, 24 or 32 bytes each, the primary first; at least one. */
   readonly keys: readonly Uint8Array[];
-  /** A JSON list of base64 keys, primary first: rewritten when keys change. It must have been read into `keys` by the caller. */
+  /**
+   * Keyring file (a JSON array of base64 keys, primary first), rewritten on changes. The caller
+   * must load it into `keys`.
+   */
   readonly file?: string;
-  /** Refuse what is not sealed (`encrypt_verify_incoming`); true when not given. */
+  /** Reject unencrypted messages (`encrypt_verify_incoming`). Defaults to true. */
   readonly verifyIncoming?: boolean;
-  /** Seal what is sent (`encrypt_verify_outgoing`); true when not given. */
+  /** Encrypt outgoing messages (`encrypt_verify_outgoing`). Defaults to true. */
   readonly verifyOutgoing?: boolean;
 }
 
 export interface GossipSettings {
   /** This member's name, unique in the pool. */
   readonly name: string;
-  /** `ip:port` for UDP and TCP alike; port 0 takes any. */
+  /** `ip:port` for both UDP and TCP. Port 0 picks a free port. */
   readonly bind: string;
-  /** `ip:port` that others are told; a port 0 is the bound one. Needed when bound to 0.0.0.0; the bound address when not given. */
+  /**
+   * `ip:port` to advertise, where port 0 means the bound port. Defaults to the bound address;
+   * required when binding 0.0.0.0.
+   */
   readonly advertise?: string;
-  /** At most 512 bytes packed. */
+  /** At most 512 bytes when encoded. */
   readonly tags: ReadonlyMap<string, string>;
   readonly timing: Timing;
   readonly encryption?: EncryptionSettings | undefined;
-  /** Compress what gets shorter, and every stream; true when not given. */
+  /** Compress streams, and datagrams if that makes them smaller. Defaults to true. */
   readonly compress?: boolean;
   readonly guard?: MergeGuard | undefined;
-  /** Members as they were, in Serf's format, for an automatic rejoin; none: nothing is remembered. */
+  /** Path of the Serf snapshot used for automatic rejoin. If unset, no state is saved. */
   readonly snapshotFile?: string | undefined;
   /** Rejoin even after a graceful leave (`rejoin_after_leave`). */
   readonly rejoinAfterLeave?: boolean;
-  /** A failed member is forgotten after this, milliseconds; 72 h when not given. */
+  /** How long until a failed member is reaped. Defaults to 72 h. */
   readonly reconnectTimeoutMs?: number;
-  /** One that left is forgotten after this, milliseconds; 24 h when not given. */
+  /** How long until a departed member is reaped. Defaults to 24 h. */
   readonly tombstoneTimeoutMs?: number;
-  /** How often a failed member is tried again, milliseconds; 30 s when not given. In the first five minutes ten times as often. */
+  /**
+   * Interval between reconnect attempts to failed members. Defaults to 30 s, and is ten times
+   * shorter for the first five minutes.
+   */
   readonly reconnectIntervalMs?: number;
-  /** How long a leaver waits after it has told everybody, milliseconds; as long as news takes to spread, at most 3 s, when not given. */
+  /**
+   * How long to wait after broadcasting a leave. Defaults to the estimated convergence time, at
+   * most 3 s.
+   */
   readonly leavePropagateMs?: number;
-  /** Ask the pool whose name it is when it is claimed twice, and stop when we lose; false when not given, as in Consul. */
+  /**
+   * On a name conflict, query the pool and stop if this node loses. Defaults to false, as in
+   * Consul.
+   */
   readonly resolveNameConflicts?: boolean;
-  /** Bytes of name and payload of one event; 512 when not given, at most 9216. */
+  /** Maximum size of an event's name plus payload. Defaults to 512; at most 9216. */
   readonly eventBytesMax?: number;
-  /** The log speaks as `gossip.<label>`, such as `lan`. */
+  /** Suffix of the logger name `gossip.<label>`, e.g. `lan`. */
   readonly label: string;
 }
 
 export interface JoinResult {
-  /** How many addresses answered and took us in. */
+  /** Number of addresses joined successfully. */
   readonly joined: number;
-  readonly errors: readonly JoinFault[];
+  readonly errors: readonly JoinFailure[];
 }
 
-/** Why an address could not be joined. */
-export interface JoinFault {
+/** A failed attempt to join an address. */
+export interface JoinFailure {
   readonly address: string;
   readonly message: string;
-  /** Whether it was found out what the address stands for. */
+  /** Whether name resolution succeeded. */
   readonly resolved: boolean;
 }
 
 export interface QueryOptions {
   readonly name: string;
   readonly payload?: Uint8Array;
-  /** All must hold; none: everybody. */
+  /** A node must match all filters. Without filters, all nodes match. */
   readonly filters?: readonly QueryFilter[];
   readonly wantAcks?: boolean;
-  /** 0 to 5: so many others carry each answer as well. */
+  /** Number of other members that also relay each response, 0 to 5. */
   readonly relayFactor?: number;
-  /** Milliseconds; `defaultQueryTimeoutMs` when not given. */
+  /** Defaults to `defaultQueryTimeoutMs`. */
   readonly timeoutMs?: number;
 }
 
-export interface QueryAnswer {
+export interface PoolQueryResponse {
   readonly from: string;
-  /** Only "heard it". */
+  /** True for an acknowledgment rather than a response. */
   readonly ack: boolean;
   readonly payload: Uint8Array;
 }
 
-/** A query under way: its answers as they come, until its time is up or it is disposed. */
-export interface QueryRun extends AsyncIterable<QueryAnswer>, Disposable {
+/** A running query. Yields responses until its deadline or disposal. */
+export interface QueryRun extends AsyncIterable<PoolQueryResponse>, Disposable {
   readonly timeoutMs: number;
 }
 
 export interface KeyResult {
-  /** Members alive when it was asked, this one included. */
+  /** Number of live members when the query was sent, including this node. */
   readonly nodes: number;
   readonly answers: number;
   readonly errors: number;
-  /** What members had to say, by name: failures, and lists that were cut short. */
+  /** Error and truncation messages, by member name. */
   readonly messages: ReadonlyMap<string, string>;
   /** Base64 keys and how many members hold them; filled by `list`. */
   readonly keys: ReadonlyMap<string, number>;
@@ -174,7 +195,10 @@ export interface KeyOptions {
   readonly relayFactor?: number;
 }
 
-/** The keys of the whole pool. Each call asks every member and waits for all answers or the query's time. Throws `bad-request` for a bad key. */
+/**
+ * Pool-wide keyring operations. Each queries all members and waits for all responses or the
+ * timeout. Throws `bad-request` for an invalid key.
+ */
 export interface Keys {
   list(options?: KeyOptions): Promise<KeyResult>;
   install(key: Uint8Array, options?: KeyOptions): Promise<KeyResult>;
@@ -185,50 +209,64 @@ export interface Keys {
 export interface SuspicionNotice {
   readonly name: string;
   readonly sinceMs: number;
-  /** Who says so, in order. */
+  /** Members that reported the suspicion, in order. */
   readonly accusers: readonly string[];
 }
 
-/** One pool that this process is a member of. Disposing stops without a word, as a crash would; `leave` says goodbye first. */
+/**
+ * This process's membership in a gossip pool. Disposal stops it without notifying peers, like a
+ * crash; `leave` departs gracefully.
+ */
 export interface Gossip extends AsyncDisposable {
   readonly name: string;
-  /** `ip:port` as others are told. */
+  /** The advertised `ip:port`. */
   readonly address: string;
   readonly encrypted: boolean;
-  /** The key that seals now, base64; empty without encryption. A newcomer needs it. */
+  /** The current encryption key in base64, which joining nodes need. Empty if encryption is off. */
   readonly primaryKey: string;
-  /** Everybody known, failed and left ones until they are reaped; in order of name. */
+  /**
+   * Returns all members sorted by name, including failed and departed ones that are not yet reaped.
+   */
   members(): readonly PoolMember[];
   member(name: string): PoolMember | undefined;
   localMember(): PoolMember;
-  /** Who is suspected now, and by whom. */
+  /** Returns the currently suspected members and who suspects them. */
   accusations(): readonly SuspicionNotice[];
-  /** `ip`, `ip:port`, `host`, `host:port`, or any of these after `name/`. One answer is a success; rejects never. */
+  /**
+   * Joins `ip`, `ip:port`, `host` or `host:port` addresses, with an optional `name/` prefix. One
+   * success is sufficient. Never rejects.
+   */
   join(addresses: readonly string[], options?: { readonly ignoreOld?: boolean }): Promise<JoinResult>;
-  /** Tells everybody, waits until it has spread, and stops. */
+  /** Broadcasts a leave, waits for it to propagate, and stops. */
   leave(): Promise<void>;
-  /** Makes a failed member a left one; `prune` forgets it as well. Rejects with `not-found`. */
+  /**
+   * Marks a failed member as left; `prune` also removes it. Rejects with `not-found` for an unknown
+   * member.
+   */
   forceLeave(name: string, options?: { readonly prune?: boolean }): Promise<void>;
-  /** Throws `bad-request` above 512 bytes. */
+  /** Replaces this node's tags. Throws `bad-request` if they exceed 512 bytes. */
   setTags(tags: ReadonlyMap<string, string>): void;
-  /** Throws `bad-request` when name and payload are too long. */
+  /** Broadcasts a user event. Throws `bad-request` if the name and payload are too large. */
   fireEvent(name: string, payload: Uint8Array, options?: { readonly coalesce?: boolean }): void;
-  /** Throws `bad-request` when it is too long. */
+  /** Broadcasts a query. Throws `bad-request` if it is too large. */
   query(options: QueryOptions): QueryRun;
   readonly keys: Keys;
-  /** This node's own coordinate, or the last one heard from a member. */
+  /** Returns a member's last known coordinate, or this node's if `name` is omitted. */
   coordinate(name?: string): Coordinate | undefined;
-  /** The estimated round trip between two members in seconds; this one where no second name is given. */
+  /** Returns the estimated round-trip time between two members. `b` defaults to this node. */
   rttSeconds(a: string, b?: string): number | undefined;
-  /** Listeners are called in order, one item at a time; the next one waits for the promise. They must not throw. */
+  /**
+   * Subscribes to member events. Events are delivered in order, awaiting each call. Listeners must
+   * not throw.
+   */
   onMember(listener: (event: MemberEvent) => void | Promise<void>): Disposable;
-  /** Called when this member begins to suspect another one, or hears that somebody does. */
+  /** Subscribes to new suspicions, whether raised locally or by a peer. */
   onSuspicion(listener: (suspicion: Omit<SuspicionNotice, "sinceMs">) => void | Promise<void>): Disposable;
   onEvent(listener: (event: PoolEvent) => void | Promise<void>): Disposable;
   onConflict(listener: (conflict: NameConflict) => void | Promise<void>): Disposable;
   onQuery(listener: (query: PoolQuery) => void | Promise<void>): Disposable;
-  /** Numbers as text under Serf's names: `Stats.serf_lan` of `agent/self`. */
+  /** Returns statistics with Serf's key names, for `Stats.serf_lan` in `agent/self`. */
   stats(): Readonly<Record<string, string>>;
-  /** True from `leave`, a lost name or disposal on. */
+  /** True after leaving, losing a name conflict or disposal. */
   readonly stopped: boolean;
 }

@@ -2,8 +2,8 @@ import type { Clock } from "../../lib/platform/index.ts";
 import { assert } from "../../lib/util/assert.ts";
 import { asIndex, type Index } from "../../lib/util/ids.ts";
 import type { Entry } from "./core/index.ts";
-import { APPLY_LOOK, APPLY_SLICE_MS } from "./limits.ts";
-import type { StateMachine } from "./ports.ts";
+import { APPLY_CLOCK_CHECK_ENTRIES, APPLY_SLICE_MS } from "./limits.ts";
+import type { StateMachine } from "./interfaces.ts";
 import type { Proposal, Proposals } from "./proposals.ts";
 
 export interface ApplierOptions {
@@ -11,13 +11,16 @@ export interface ApplierOptions {
   readonly machine: StateMachine;
   readonly proposals: Proposals;
   readonly entryAt: (index: number) => Entry | undefined;
-  /** After each turn that applied something. */
+  /** Called after each time slice that applied entries. */
   readonly applied: (upTo: Index, entries: number, bytes: number, tookMs: number) => void;
-  /** A proposal was settled, so long after it was made. */
+  /** Called after a proposal is resolved. */
   readonly settled: (proposal: Proposal) => void;
 }
 
-/** Brings committed entries to the state machine, in slices that leave the loop to others. */
+/**
+ * Applies committed entries to the state machine in time slices, yielding to the event loop between
+ * them.
+ */
 export class Applier {
   readonly #options: ApplierOptions;
   #appliedIndex: Index;
@@ -36,18 +39,18 @@ export class Applier {
     return this.#appliedIndex;
   }
 
-  /** Everything up to `upTo` is committed. The first slice is applied at once. */
+  /** Advances the commit index. The first slice is applied synchronously. */
   commitTo(upTo: Index): void {
     if (upTo > this.#target) this.#target = upTo;
     if (!this.#scheduled) this.#run();
   }
 
-  /** While a snapshot takes the place of the state. */
+  /** Pauses applying while a snapshot is restored. */
   pause(): void {
     this.#paused = true;
   }
 
-  /** The state is now as of `index`. */
+  /** Resumes applying after the state was restored to `index`. */
   resumeAt(index: Index): void {
     this.#paused = false;
     if (index > this.#appliedIndex) this.#appliedIndex = index;
@@ -66,7 +69,7 @@ export class Applier {
     const from = this.#appliedIndex;
     const done: Proposal[] = [];
     const results: unknown[] = [];
-    const bytes = this.#slice(start, done, results);
+    const bytes = this.#applySlice(start, done, results);
     machine.applied(this.#appliedIndex);
     for (let at = 0; at < done.length; at++) {
       const proposal = done[at] as Proposal;
@@ -80,7 +83,7 @@ export class Applier {
     }
   }
 
-  #slice(start: number, done: Proposal[], results: unknown[]): number {
+  #applySlice(start: number, done: Proposal[], results: unknown[]): number {
     const { clock, machine, proposals, entryAt } = this.#options;
     let bytes = 0;
     for (let count = 1; this.#appliedIndex < this.#target; count++) {
@@ -98,7 +101,7 @@ export class Applier {
         done.push(proposal);
         results.push(result);
       }
-      if (count % APPLY_LOOK === 0 && clock.now() - start >= APPLY_SLICE_MS) break;
+      if (count % APPLY_CLOCK_CHECK_ENTRIES === 0 && clock.now() - start >= APPLY_SLICE_MS) break;
     }
     return bytes;
   }

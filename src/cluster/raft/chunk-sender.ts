@@ -3,7 +3,7 @@ import { passBugs } from "../../lib/util/assert.ts";
 import { messageOf } from "../../lib/util/errors.ts";
 import type { Index, NodeId } from "../../lib/util/ids.ts";
 import type { Effect, RaftMessage } from "./core/index.ts";
-import type { SnapshotSource, SnapshotStore } from "./ports.ts";
+import type { SnapshotSource, SnapshotStore } from "./interfaces.ts";
 
 export type SendChunk = Effect & { readonly kind: "send-chunk" };
 
@@ -11,13 +11,16 @@ export interface ChunkSenderOptions {
   readonly snapshots: SnapshotStore;
   readonly log: Logger;
   readonly send: (to: NodeId, message: RaftMessage) => void;
-  /** The snapshot asked for is gone, or cannot be read. */
+  /** Called when the requested snapshot no longer exists or cannot be read. */
   readonly missing: (to: NodeId, index: Index) => void;
-  /** It cannot be read: a fresh one is wanted. */
+  /** Called when a snapshot is unreadable and a new one should be taken. */
   readonly damaged: () => void;
 }
 
-/** Reads stored snapshots for peers, one part after the other. A snapshot stays open while somebody receives it. */
+/**
+ * Reads snapshot chunks sequentially and sends them to peers. A snapshot stays open while any peer
+ * is receiving it.
+ */
 export class ChunkSender {
   readonly #options: ChunkSenderOptions;
   readonly #open = new Map<Index, SnapshotSource>();
@@ -28,12 +31,12 @@ export class ChunkSender {
     this.#options = options;
   }
 
-  send(part: SendChunk): void {
-    this.#queue = this.#queue.then(() => this.#sendOne(part));
+  send(chunk: SendChunk): void {
+    this.#queue = this.#queue.then(() => this.#sendOne(chunk));
   }
 
-  /** Closes what nobody receives any more. */
-  keepOnly(indexes: readonly Index[]): void {
+  /** Closes all open snapshots except those at `indexes`. */
+  closeAllExcept(indexes: readonly Index[]): void {
     if (this.#open.size === 0) return;
     this.#queue = this.#queue.then(async () => {
       for (const [index, source] of this.#open) {
@@ -46,7 +49,7 @@ export class ChunkSender {
 
   async stop(): Promise<void> {
     this.#stopped = true;
-    this.keepOnly([]);
+    this.closeAllExcept([]);
     await this.#queue;
   }
 

@@ -2,8 +2,8 @@ import type { Clock, MonotonicMs } from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { Configuration, Role } from "./core/index.ts";
 
-/** When others were last heard, in milliseconds by the clock: what `LastContact` and the health of servers are told from. */
-export class Contacts {
+/** Tracks when each peer was last heard from, for `LastContact` and server health. */
+export class ContactTracker {
   readonly #clock: Clock;
   readonly #peers = new Map<NodeId, MonotonicMs>();
   #leaderAt: MonotonicMs | undefined;
@@ -13,7 +13,7 @@ export class Contacts {
     this.#clock = clock;
   }
 
-  heard(from: NodeId, leader: NodeId | undefined): void {
+  recordContact(from: NodeId, leader: NodeId | undefined): void {
     const now = this.#clock.now();
     if (from === leader) this.#leaderAt = now;
     if (this.#leading) this.#peers.set(from, now);
@@ -25,23 +25,23 @@ export class Contacts {
     this.#peers.clear();
   }
 
-  /** Since a leader was last heard; `undefined` when none ever was. */
+  /** Time since the last contact with a leader, or `undefined` if there has been none. */
   get leaderMs(): number | undefined {
     return this.#leaderAt === undefined ? undefined : this.#clock.now() - this.#leaderAt;
   }
 
-  /** Since this peer last answered; `undefined` when it has not in this term. */
+  /** Returns the time since this peer last responded, or `undefined` if it has not in this term. */
   peerMs(id: NodeId): number | undefined {
     const at = this.#peers.get(id);
     return at === undefined ? undefined : this.#clock.now() - at;
   }
 
-  /** On the leader: since a majority, itself counted, last answered. */
+  /** Returns the time since the leader last heard from a quorum, counting itself. */
   quorumMs(configuration: Configuration, self: NodeId): number {
-    const silences = configuration.servers
+    const ages = configuration.servers
       .filter((server) => server.suffrage === "voter")
       .map((server) => (server.id === self ? 0 : (this.peerMs(server.id) ?? 0)))
       .sort((a, b) => a - b);
-    return silences[Math.floor(silences.length / 2)] ?? 0;
+    return ages[Math.floor(ages.length / 2)] ?? 0;
   }
 }

@@ -3,7 +3,7 @@ import { messageOf } from "../../lib/util/errors.ts";
 import type { Index, NodeId } from "../../lib/util/ids.ts";
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import type { Entry, HardState, Persist, RaftMessage } from "./core/index.ts";
-import type { RaftLog } from "./ports.ts";
+import type { RaftLog } from "./interfaces.ts";
 
 interface Write {
   readonly kind: "write";
@@ -11,7 +11,7 @@ interface Write {
   hardState: HardState | undefined;
   truncateFrom: Index | undefined;
   entries: readonly Entry[];
-  /** Whether `entries` is this queue's own array. */
+  /** Whether the queue owns `entries` and may mutate it. */
   own: boolean;
 }
 type Job = Write | { readonly kind: "compact"; readonly upTo: Index };
@@ -21,19 +21,22 @@ export interface DiskQueueOptions {
   readonly clock: Clock;
   readonly release: (to: NodeId, message: RaftMessage) => void;
   readonly persisted: (sequence: number, tookMs: number, entries: number) => void;
-  /** Once; nothing is written or released afterwards. */
+  /** Called once on a write error. Nothing is written or sent afterward. */
   readonly failed: (error: unknown) => void;
-  /** A fault of ours in one of the calls above. */
-  readonly broken: (error: unknown) => void;
+  /** Called when one of the callbacks above throws, which indicates a bug. */
+  readonly onBug: (error: unknown) => void;
 }
 
-/** One write under way, the next being gathered: what a turn asks for becomes one sync. Holds what must not leave before. */
+/**
+ * Serializes log writes with group commit: requests made during one tick or one write share the
+ * next sync. Holds messages that depend on those writes.
+ */
 export class DiskQueue {
   readonly #options: DiskQueueOptions;
   readonly #jobs: Job[] = [];
   #held: { readonly after: number; readonly to: NodeId; readonly message: RaftMessage }[] = [];
-  #asked = 0;
-  #done = 0;
+  #requestedSequence = 0;
+  #persistedSequence = 0;
   #startedAt: MonotonicMs | undefined;
   #pumping: Promise<void> | undefined;
   #state: "open" | "failed" | "closed" = "open";
@@ -42,19 +45,21 @@ export class DiskQueue {
     this.#options = options;
   }
 
-  /** Whether anything is being written or waits to be. */
+  /** Whether a write is in progress or queued. */
   get busy(): boolean {
     return this.#pumping !== undefined;
   }
 
-  /** When the write under way began. */
+  /** Start time of the write in progress. */
   get startedAt(): MonotonicMs | undefined {
     return this.#startedAt;
   }
 
-  /** Asks for a write. Gathered with those that wait, unless a cut of the log lies between. */
+  /**
+   * Queues a write, merging it with the previous one unless a compaction is queued between them.
+   */
   persist(effect: Persist): void {
-    this.#asked = effect.sequence;
+    this.#requestedSequence = effect.sequence;
     const last = this.#jobs[this.#jobs.length - 1];
     if (last?.kind === "write") merge(last, effect);
     else this.#jobs.push({ ...STABLE_SHAPE, ...effect, kind: "write", own: false });
@@ -66,14 +71,17 @@ export class DiskQueue {
     this.#kick();
   }
 
-  /** Sends now if everything asked for is on disk, otherwise as soon as it is. */
+  /** Sends a message once all requested writes are on disk. */
   sendPersisted(to: NodeId, message: RaftMessage): void {
     if (this.#state !== "open") return;
-    if (this.#done === this.#asked) this.#options.release(to, message);
-    else this.#held.push({ after: this.#asked, to, message });
+    if (this.#persistedSequence === this.#requestedSequence) this.#options.release(to, message);
+    else this.#held.push({ after: this.#requestedSequence, to, message });
   }
 
-  /** Takes nothing more on; resolves when what was asked for is on disk. This server may have applied it already, when others had it on theirs. */
+  /**
+   * Stops accepting work and waits for queued writes. This server may already have applied those
+   * entries if a quorum of other servers persisted them.
+   */
   async close(): Promise<void> {
     if (this.#state === "open") this.#state = "closed";
     this.#held = [];
@@ -82,10 +90,10 @@ export class DiskQueue {
 
   #kick(): void {
     if (this.#pumping !== undefined || this.#state !== "open") return;
-    // In a microtask, so that all that this turn asks for goes in one write.
+    // Defer to a microtask so that all requests in this tick share one write.
     this.#pumping = Promise.resolve()
       .then(() => this.#pump())
-      .catch((error: unknown) => this.#options.broken(error))
+      .catch((error: unknown) => this.#options.onBug(error))
       .finally(() => {
         this.#pumping = undefined;
         if (this.#jobs.length > 0) this.#kick();
@@ -105,12 +113,12 @@ export class DiskQueue {
       } finally {
         this.#startedAt = undefined;
       }
-      if (this.#state === "open" && job.kind === "write") this.#wrote(job, clock.now() - begun);
+      if (this.#state === "open" && job.kind === "write") this.#onWritten(job, clock.now() - begun);
     }
   }
 
-  #wrote(job: Write, tookMs: number): void {
-    this.#done = job.sequence;
+  #onWritten(job: Write, tookMs: number): void {
+    this.#persistedSequence = job.sequence;
     if (this.#held.length > 0) {
       const held = this.#held;
       this.#held = [];
@@ -131,7 +139,7 @@ export class DiskQueue {
   }
 }
 
-/** The two in one: what the later one truncates is not written at all. */
+/** Merges a later write into a queued one, dropping entries that the later one truncates. */
 function merge(write: Write, later: Persist): void {
   write.sequence = later.sequence;
   write.hardState = later.hardState ?? write.hardState;

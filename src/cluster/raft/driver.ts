@@ -1,7 +1,7 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
 import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import { asIndex, type Index, type NodeId } from "../../lib/util/ids.ts";
-import { Contacts } from "./contacts.ts";
+import { ContactTracker } from "./contacts.ts";
 import {
   type Configuration,
   decodeRaftMessage,
@@ -12,39 +12,42 @@ import {
   type ServerEntry,
   type SnapshotMeta,
 } from "./core/index.ts";
-import { type Answer, Engine } from "./engine.ts";
-import { HandOver } from "./hand-over.ts";
-import { CHANGE_WAIT_MS, DEFAULT_MULTIPLIER, DISK_STALL_TICKS, HOLD_BATCH, LOOP_STALL_TICKS, TICK_MS, TRANSFER_TICKS } from "./limits.ts";
+import { type RaftRequestOutcome, Engine } from "./engine.ts";
+import { LeadershipTransferWaiter } from "./transfer-waiter.ts";
+import { CHANGE_WAIT_MS, DEFAULT_MULTIPLIER, DISK_STALL_TICKS, EARLY_FLUSH_PROPOSALS, LOOP_STALL_TICKS, TICK_MS, TRANSFER_TICKS } from "./limits.ts";
 import { Listeners } from "./listeners.ts";
-import { declareRaftMeters, type RaftMeters } from "./meters.ts";
+import { createRaftMetrics, type RaftMetrics } from "./metrics.ts";
 import type { LeadershipView, RaftNode, RaftStatus } from "./node.ts";
 import type { RaftOptions } from "./options.ts";
 import { type Proposal, Proposals } from "./proposals.ts";
 import { ReadBarriers } from "./read-barriers.ts";
 import type { Restored } from "./recover.ts";
-import { leaderOf, statusOf } from "./status.ts";
+import { getRaftLeader, buildRaftStatus } from "./status.ts";
 import { Ticker, type Ticks } from "./ticker.ts";
 import type { Trace } from "./tracer.ts";
 import { Waiters } from "./waiters.ts";
 
-/** A server's part in one raft group: gathers what is asked of it, ticks, and tells what comes of it. The engine does the work. */
+/**
+ * Implements `RaftNode`: batches proposals and reads, drives the ticker and notifies listeners.
+ * `Engine` performs the effects.
+ */
 export class RaftDriver implements RaftNode {
   readonly #options: RaftOptions;
   readonly #engine: Engine;
   readonly #tickMs: number;
-  readonly #meters: RaftMeters;
+  readonly #metrics: RaftMetrics;
   readonly #proposals = new Proposals();
   readonly #reads: ReadBarriers;
   readonly #waiters: Waiters;
-  readonly #handOver: HandOver;
-  readonly #contacts: Contacts;
+  readonly #transferWaiter: LeadershipTransferWaiter;
+  readonly #contacts: ContactTracker;
   readonly #ticker: Ticker;
   readonly #leadership = new Listeners<LeadershipView>();
   readonly #configuration = new Listeners<Configuration>();
-  readonly traceNext = (told: (trace: Trace) => void): Disposable => this.#engine.tracer.next(told);
+  readonly traceNext = (listener: (trace: Trace) => void): Disposable => this.#engine.tracer.next(listener);
   #flushDue = false;
   #slowWriteAt = 0 as MonotonicMs;
-  /** Why it does nothing any more. */
+  /** The reason that the node stopped, if it has. */
   #ended: KvorumError | undefined;
   #closing: Promise<void> | undefined;
 
@@ -52,24 +55,25 @@ export class RaftDriver implements RaftNode {
     const { clock, metrics, transport } = options;
     this.#options = options;
     this.#tickMs = TICK_MS * (options.raftMultiplier ?? DEFAULT_MULTIPLIER);
-    this.#meters = declareRaftMeters(metrics);
-    this.#contacts = new Contacts(clock);
+    this.#metrics = createRaftMetrics(metrics);
+    this.#contacts = new ContactTracker(clock);
     this.#waiters = new Waiters(clock);
-    this.#handOver = new HandOver({ clock, timeoutMs: TRANSFER_TICKS * this.#tickMs });
+    this.#transferWaiter = new LeadershipTransferWaiter({ clock, timeoutMs: TRANSFER_TICKS * this.#tickMs });
     this.#reads = new ReadBarriers({
-      ask: (batch) => this.#step({ kind: "read", batch }, () => this.#reads.failAll()), // only a refusal is answered at once
+      // only a rejection is reported synchronously
+      requestReadIndex: (batch) => this.#step({ kind: "read", batch }, () => this.#reads.failAll()),
       waitApplied: (index) => this.#untilApplied(index, undefined),
     });
     this.#engine = new Engine({
       options,
       restored,
-      meters: this.#meters,
+      metrics: this.#metrics,
       proposals: this.#proposals,
       hooks: {
         role: (effect) => this.#roleChanged(effect),
         configuration: (effect) => this.#configurationChanged(effect),
         readReady: (batch, index) => this.#reads.ready(batch, index),
-        transferFailed: (to, reason) => this.#handOver.fail(new KvorumError("timeout", `Cannot transfer leadership to "${to}": ${reason}`)),
+        transferFailed: (to, reason) => this.#transferWaiter.fail(new KvorumError("timeout", `Cannot transfer leadership to "${to}": ${reason}`)),
         applied: (upTo) => this.#waiters.applied(upTo),
         persisted: () => {
           if (this.#proposals.gathered > 0) this.#flushSoon();
@@ -86,19 +90,19 @@ export class RaftDriver implements RaftNode {
   }
 
   propose(data: Uint8Array): Promise<unknown> {
-    const refusal = this.#refusal("propose");
-    if (refusal !== undefined) return Promise.reject(refusal);
-    this.#meters.apply.add(1);
+    const rejection = this.#getRejection("propose");
+    if (rejection !== undefined) return Promise.reject(rejection);
+    this.#metrics.apply.add(1);
     const result = this.#proposals.add(data, this.#options.clock.now());
     this.#flushSoon();
     return result;
   }
 
   readBarrier(): Promise<Index> {
-    const refusal = this.#refusal("read");
-    if (refusal !== undefined) return Promise.reject(refusal);
-    this.#meters.barrier.add(1);
-    this.#meters.verifyLeader.add(1);
+    const rejection = this.#getRejection("read");
+    if (rejection !== undefined) return Promise.reject(rejection);
+    this.#metrics.barrier.add(1);
+    this.#metrics.verifyLeader.add(1);
     const result = this.#reads.add();
     this.#flushSoon();
     return result;
@@ -115,12 +119,12 @@ export class RaftDriver implements RaftNode {
   }
 
   async changeMembership(change: MembershipChange): Promise<void> {
-    await this.#changesSettled();
+    await this.#waitForPendingChange();
     const before = this.#engine.core.configurationIndex;
     const at = this.#options.clock.now();
     await new Promise((resolve, reject) => {
-      this.#ask({ kind: "change", change }, reject, ({ first, last, term }) => {
-        if (last > before) this.#proposals.place([{ data: new Uint8Array(), at, term, resolve, reject }], first, term);
+      this.#submit({ kind: "change", change }, reject, ({ first, last, term }) => {
+        if (last > before) this.#proposals.markAppended([{ data: new Uint8Array(), at, term, resolve, reject }], first, term);
         else this.#untilApplied(last, undefined).then(resolve, reject);
       });
     });
@@ -129,13 +133,13 @@ export class RaftDriver implements RaftNode {
   async transferLeadership(to?: NodeId): Promise<void> {
     if (to === this.#options.id && this.#engine.core.role === "leader") return;
     await new Promise<void>((resolve, reject) => {
-      this.#ask({ kind: "transfer", to }, reject, () => this.#handOver.wait().then(resolve, reject));
+      this.#submit({ kind: "transfer", to }, reject, () => this.#transferWaiter.wait().then(resolve, reject));
     });
   }
 
   async bootstrap(servers: readonly ServerEntry[]): Promise<void> {
     await new Promise<void>((resolve, reject) => {
-      this.#ask({ kind: "bootstrap", servers }, reject, ({ last }) => this.#engine.stable(last).then(resolve, reject));
+      this.#submit({ kind: "bootstrap", servers }, reject, ({ last }) => this.#engine.waitUntilStable(last).then(resolve, reject));
     });
   }
 
@@ -144,7 +148,7 @@ export class RaftDriver implements RaftNode {
   }
 
   status(): RaftStatus {
-    return statusOf(this.#options.id, this.#engine, this.#contacts);
+    return buildRaftStatus(this.#options.id, this.#engine, this.#contacts);
   }
 
   onLeadership(listener: (view: LeadershipView) => void): Disposable {
@@ -173,18 +177,21 @@ export class RaftDriver implements RaftNode {
     try {
       message = decodeRaftMessage(raw);
     } catch (error) {
-      this.#options.log.warn("Refused a message", { from, error: messageOf(error) });
+      this.#options.log.warn("Rejected an invalid message", { from, error: messageOf(error) });
       return;
     }
     this.#step({ kind: "receive", from, message });
-    this.#contacts.heard(from, this.#engine.core.leader);
+    this.#contacts.recordContact(from, this.#engine.core.leader);
   }
 
-  /** Takes an event at its time: the ticks before it have been counted, and what it makes due is waited for. */
-  #step(event: RaftEvent, answer?: (answer: Answer) => void): void {
+  /**
+   * Steps the core with an event, delivering overdue ticks first and rescheduling the timer
+   * afterward.
+   */
+  #step(event: RaftEvent, outcome?: (outcome: RaftRequestOutcome) => void): void {
     this.#ticker.catchUp();
-    this.#engine.step(event, answer);
-    this.#ticker.review();
+    this.#engine.step(event, outcome);
+    this.#ticker.reschedule();
   }
 
   #tick({ elapsed, counted, lateMs }: Ticks): void {
@@ -197,24 +204,27 @@ export class RaftDriver implements RaftNode {
       this.#stalled("disk", now - writing);
     }
     this.#engine.step({ kind: "tick", elapsed, counted });
-    if (core.role === "leader") this.#meters.leaderLastContact.observe(this.#contacts.quorumMs(core.configuration, this.#options.id));
-    this.#engine.tidy();
+    if (core.role === "leader") this.#metrics.leaderLastContact.observe(this.#contacts.quorumMs(core.configuration, this.#options.id));
+    this.#engine.closeUnusedSnapshots();
     this.#flush();
   }
 
   #stalled(what: "disk" | "loop", ms: number): void {
-    this.#meters.stalls.add(1);
-    this.#options.log.warn(what === "disk" ? "A disk write takes too long" : "The event loop stood still", { ms: Math.round(ms) });
+    this.#metrics.stalls.add(1);
+    this.#options.log.warn(what === "disk" ? "Disk write is stalled" : "Event loop was blocked", { ms: Math.round(ms) });
     this.#engine.step({ kind: "stalled", what });
   }
 
-  /** Everything asked for in this turn of the loop goes in one batch; while a write is under way, it goes with the next. */
+  /**
+   * Schedules a flush so that proposals from this tick form one batch. During a write, they wait
+   * for the next one.
+   */
   #flushSoon(): void {
     if (this.#flushDue) return;
     this.#flushDue = true;
     this.#options.clock.soon(() => {
       this.#flushDue = false;
-      if (this.#engine.disk.startedAt === undefined || this.#proposals.gathered >= HOLD_BATCH) this.#flush();
+      if (this.#engine.disk.startedAt === undefined || this.#proposals.gathered >= EARLY_FLUSH_PROPOSALS) this.#flush();
       this.#reads.flush();
     });
   }
@@ -222,30 +232,30 @@ export class RaftDriver implements RaftNode {
   #flush(): void {
     while (this.#proposals.gathered > 0 && this.#ended === undefined) {
       const batch = this.#proposals.take();
-      this.#step({ kind: "propose", commands: batch.map((proposal) => proposal.data) }, (answer) => this.#proposed(batch, answer));
+      this.#step({ kind: "propose", commands: batch.map((proposal) => proposal.data) }, (outcome) => this.#proposed(batch, outcome));
     }
   }
 
-  #proposed(batch: readonly Proposal[], answer: Answer): void {
-    if (answer.kind === "accepted") this.#proposals.place(batch, answer.first, answer.term);
-    else this.#proposals.refuse(batch, new KvorumError(answer.code, answer.reason));
+  #proposed(batch: readonly Proposal[], outcome: RaftRequestOutcome): void {
+    if (outcome.kind === "accepted") this.#proposals.markAppended(batch, outcome.first, outcome.term);
+    else this.#proposals.rejectBatch(batch, new KvorumError(outcome.code, outcome.reason));
   }
 
-  #ask(event: RaftEvent, refused: (error: KvorumError) => void, accepted: (answer: Effect & { readonly kind: "accepted" }) => void): void {
+  #submit(event: RaftEvent, refused: (error: KvorumError) => void, accepted: (outcome: Effect & { readonly kind: "accepted" }) => void): void {
     if (this.#ended !== undefined) return refused(this.#ended);
-    this.#step(event, (answer) => {
-      if (answer.kind === "accepted") accepted(answer);
-      else refused(new KvorumError(answer.code, answer.reason));
+    this.#step(event, (outcome) => {
+      if (outcome.kind === "accepted") accepted(outcome);
+      else refused(new KvorumError(outcome.code, outcome.reason));
     });
   }
 
-  #refusal(action: string): KvorumError | undefined {
+  #getRejection(action: string): KvorumError | undefined {
     if (this.#ended !== undefined) return this.#ended;
     return this.#engine.core.role === "leader" ? undefined : new KvorumError("not-leader", `Cannot ${action}: this server is not the leader`);
   }
 
-  /** Changes are made one at a time: one that is under way, such as autopilot's, is waited for. */
-  async #changesSettled(): Promise<void> {
+  /** Waits for any pending membership change, such as one by autopilot, to commit. */
+  async #waitForPendingChange(): Promise<void> {
     const { core } = this.#engine;
     for (;;) {
       const last = asIndex(Math.max(core.configurationIndex, core.termStart ?? 0));
@@ -261,25 +271,25 @@ export class RaftDriver implements RaftNode {
   }
 
   #roleChanged({ role, term, leader }: Effect & { readonly kind: "role" }): void {
-    this.#meters.states[role].add(1);
-    if (role === "pre-candidate") this.#meters.heartbeatTimeout.add(1);
+    this.#metrics.states[role].add(1);
+    if (role === "pre-candidate") this.#metrics.heartbeatTimeout.add(1);
     this.#options.log.info("Role", { role, term, leader });
     this.#contacts.role(role);
     if (role !== "leader") {
-      this.#proposals.losePlaced(this.#engine.core.commitIndex);
+      this.#proposals.rejectAppended(this.#engine.core.commitIndex);
       this.#reads.failAll();
     }
-    this.#handOver.role(this.#options.id, role, leader);
-    this.#leadership.tell({ role, term, leader: leaderOf(this.#engine.core) });
+    this.#transferWaiter.role(this.#options.id, role, leader);
+    this.#leadership.emit({ role, term, leader: getRaftLeader(this.#engine.core) });
   }
 
   #configurationChanged({ index, configuration }: Effect & { readonly kind: "configuration" }): void {
     const servers = configuration.servers.map((server) => `${server.name}=${server.suffrage}`).join(" ");
     this.#options.log.info("Configuration", { index, servers });
-    this.#configuration.tell(configuration);
+    this.#configuration.emit(configuration);
   }
 
-  /** Its disk is not to be trusted any more: it hands over and answers nothing. */
+  /** Hands off leadership and stops the node after a disk failure. */
   #diskFailed(error: unknown): void {
     this.#options.log.error("The disk failed; this server no longer takes part", { error: messageOf(error) });
     this.#ticker.stop();
@@ -291,10 +301,10 @@ export class RaftDriver implements RaftNode {
   #end(error: KvorumError): void {
     this.#ended ??= error;
     this.#engine.halt(error);
-    this.#proposals.refuseGathered(error);
-    this.#proposals.losePlaced(0, new KvorumError("leadership-lost", error.message));
+    this.#proposals.rejectQueued(error);
+    this.#proposals.rejectAppended(0, new KvorumError("leadership-lost", error.message));
     this.#reads.failAll(error);
     this.#waiters.failAll(error);
-    this.#handOver.fail(error);
+    this.#transferWaiter.fail(error);
   }
 }

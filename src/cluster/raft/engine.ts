@@ -2,12 +2,12 @@ import { unreachable } from "../../lib/util/assert.ts";
 import type { Index, NodeId } from "../../lib/util/ids.ts";
 import { Applier } from "./applier.ts";
 import { ChunkSender } from "./chunk-sender.ts";
-import { CommitNews } from "./commit-news.ts";
+import { CommitNoticeCoalescer } from "./commit-coalescer.ts";
 import { DEFAULT_TIMING, type Effect, findServer, RaftCore, type RaftEvent, type RaftMessage } from "./core/index.ts";
 import { DiskQueue } from "./disk-queue.ts";
 import { Installer } from "./installer.ts";
 import { DEFAULT_MULTIPLIER, HEARTBEAT_MS, SNAPSHOT_ENTRIES, TAIL_BYTES, TAIL_ENTRIES, TICK_MS } from "./limits.ts";
-import type { RaftMeters } from "./meters.ts";
+import type { RaftMetrics } from "./metrics.ts";
 import type { RaftOptions } from "./options.ts";
 import type { Proposals } from "./proposals.ts";
 import type { Restored } from "./recover.ts";
@@ -15,9 +15,9 @@ import { Snapshotter } from "./snapshotter.ts";
 import { Tracer } from "./tracer.ts";
 import { Waiters } from "./waiters.ts";
 
-export type Answer = Effect & { readonly kind: "accepted" | "refused" };
+export type RaftRequestOutcome = Effect & { readonly kind: "accepted" | "refused" };
 
-/** What the engine tells its owner. */
+/** Callbacks from the engine to the driver. */
 export interface EngineHooks {
   readonly role: (effect: Effect & { readonly kind: "role" }) => void;
   readonly configuration: (effect: Effect & { readonly kind: "configuration" }) => void;
@@ -28,10 +28,10 @@ export interface EngineHooks {
   readonly diskFailed: (error: unknown) => void;
 }
 
-export interface EngineParts {
+export interface RaftEngineDeps {
   readonly options: RaftOptions;
   readonly restored: Restored;
-  readonly meters: RaftMeters;
+  readonly metrics: RaftMetrics;
   readonly proposals: Proposals;
   readonly hooks: EngineHooks;
 }
@@ -43,57 +43,61 @@ export class Engine {
   readonly applier: Applier;
   readonly snapshotter: Snapshotter;
   readonly tracer: Tracer;
-  readonly #parts: EngineParts;
-  readonly #commitNews: CommitNews;
+  readonly #deps: RaftEngineDeps;
+  readonly #commitCoalescer: CommitNoticeCoalescer;
   readonly #sender: ChunkSender;
   readonly #installer: Installer;
   readonly #stable: Waiters;
-  readonly #inbox: { readonly event: RaftEvent; readonly answer: ((answer: Answer) => void) | undefined }[] = [];
+  readonly #inbox: { readonly event: RaftEvent; readonly answer: ((onOutcome: RaftRequestOutcome) => void) | undefined }[] = [];
   #stepping = false;
   #stopped = false;
 
-  constructor(parts: EngineParts) {
-    this.#parts = parts;
-    const { clock, log, storage } = parts.options;
-    this.core = openCore(parts.options, parts.restored);
+  constructor(deps: RaftEngineDeps) {
+    this.#deps = deps;
+    const { clock, log, storage } = deps.options;
+    this.core = openCore(deps.options, deps.restored);
     this.#stable = new Waiters(clock);
-    this.#commitNews = new CommitNews(clock, (to, message) => this.#transmit(to, message));
+    this.#commitCoalescer = new CommitNoticeCoalescer(clock, (to, message) => this.#transmit(to, message));
     this.disk = new DiskQueue({
       log: storage.log,
       clock,
       release: (to, message) => this.#send(to, message),
       persisted: (sequence, tookMs, entries) => this.#persisted(sequence, tookMs, entries),
-      failed: parts.hooks.diskFailed,
-      broken: (error) => {
-        // A fault of ours where nobody would hear of it: let the process hear.
+      failed: deps.hooks.diskFailed,
+      onBug: (error) => {
+        // Rethrow outside the promise chain so that the bug crashes the process.
         clock.soon(() => {
           throw error;
         });
       },
     });
-    this.applier = this.#makeApplier();
+    this.applier = this.#createApplier();
     this.tracer = new Tracer({ clock, core: this.core, appliedIndex: () => this.applier.appliedIndex });
-    this.snapshotter = this.#makeSnapshotter();
+    this.snapshotter = this.#createSnapshotter();
     this.#sender = new ChunkSender({
       snapshots: storage.snapshots,
       log,
       send: (to, message) => this.#send(to, message),
       missing: (to, index) => this.step({ kind: "snapshot-missing", to, index }),
-      damaged: () => void this.snapshotter.take().catch(() => {}), // logged there
+      // already logged by the snapshotter
+      damaged: () => void this.snapshotter.take().catch(() => {}),
     });
-    this.#installer = this.#makeInstaller();
+    this.#installer = this.#createInstaller();
   }
 
-  /** What an effect brings about waits until the effects before it are performed. `answer` is called for what can be accepted or refused. */
-  step(event: RaftEvent, answer?: (answer: Answer) => void): void {
-    this.#inbox.push({ event, answer });
+  /**
+   * Steps the core with an event. Events raised by effects are queued until the current effects
+   * finish. `onOutcome` receives the acceptance or rejection.
+   */
+  step(event: RaftEvent, onOutcome?: (onOutcome: RaftRequestOutcome) => void): void {
+    this.#inbox.push({ event, answer: onOutcome });
     if (this.#stepping) return;
     this.#stepping = true;
     try {
       for (let next = this.#inbox.shift(); next !== undefined; next = this.#inbox.shift()) {
         if (this.#stopped) continue;
         const effects = this.core.step(next.event);
-        if (this.tracer.isWanted) this.tracer.look(next.event, effects);
+        if (this.tracer.isActive) this.tracer.observe(next.event, effects);
         for (let at = 0; at < effects.length; at++) this.#perform(effects[at] as Effect, next.answer);
       }
     } finally {
@@ -102,30 +106,30 @@ export class Engine {
   }
 
   /** Resolves when the log up to `index` is on this server's disk. */
-  async stable(index: Index): Promise<void> {
+  async waitUntilStable(index: Index): Promise<void> {
     if (this.core.stableIndex < index) await this.#stable.add(index, undefined);
   }
 
-  /** Closes snapshots that nobody receives any more. */
-  tidy(): void {
-    this.#sender.keepOnly(this.core.sendingSnapshots);
+  /** Closes snapshots that are no longer being sent. */
+  closeUnusedSnapshots(): void {
+    this.#sender.closeAllExcept(this.core.sendingSnapshots);
   }
 
-  /** Nothing is stepped or applied any more. */
+  /** Stops stepping the core and applying entries. */
   halt(error: Parameters<Waiters["failAll"]>[0]): void {
     this.#stopped = true;
     this.applier.stop();
-    this.#commitNews.stop();
+    this.#commitCoalescer.stop();
     this.#stable.failAll(error);
   }
 
-  /** Resolves when what is under way has ended. */
+  /** Waits for in-progress disk and snapshot work to finish. */
   async close(): Promise<void> {
     await Promise.all([this.disk.close(), this.snapshotter.stop(), this.#sender.stop(), this.#installer.stop()]);
   }
 
-  #perform(effect: Effect, answer: ((answer: Answer) => void) | undefined): void {
-    const { hooks } = this.#parts;
+  #perform(effect: Effect, onOutcome: ((onOutcome: RaftRequestOutcome) => void) | undefined): void {
+    const { hooks } = this.#deps;
     switch (effect.kind) {
       case "send":
         return effect.when === "now" ? this.#send(effect.to, effect.message) : this.disk.sendPersisted(effect.to, effect.message);
@@ -135,7 +139,7 @@ export class Engine {
         return this.applier.commitTo(effect.upTo);
       case "accepted":
       case "refused":
-        return answer?.(effect);
+        return onOutcome?.(effect);
       case "role":
         return hooks.role(effect);
       case "configuration":
@@ -156,26 +160,26 @@ export class Engine {
   }
 
   #send(to: NodeId, message: RaftMessage): void {
-    if (this.#commitNews.passes(to, message)) this.#transmit(to, message);
+    if (this.#commitCoalescer.shouldSendNow(to, message)) this.#transmit(to, message);
   }
 
   #transmit(to: NodeId, message: RaftMessage): void {
-    this.#parts.options.transport.send(to, findServer(this.core.configuration, to)?.address ?? "", message);
+    this.#deps.options.transport.send(to, findServer(this.core.configuration, to)?.address ?? "", message);
   }
 
   #persisted(sequence: number, tookMs: number, entries: number): void {
-    const { meters, hooks } = this.#parts;
+    const { metrics, hooks } = this.#deps;
     if (this.core.role === "leader") {
-      meters.dispatchLog.observe(tookMs);
-      meters.dispatchNumLogs.set(entries);
+      metrics.dispatchLog.observe(tookMs);
+      metrics.dispatchNumLogs.set(entries);
     }
     this.step({ kind: "persisted", sequence });
     this.#stable.applied(this.core.stableIndex);
     hooks.persisted();
   }
 
-  #makeApplier(): Applier {
-    const { options, restored, meters, proposals, hooks } = this.#parts;
+  #createApplier(): Applier {
+    const { options, restored, metrics, proposals, hooks } = this.#deps;
     const { clock, machine } = options;
     const { core } = this;
     return new Applier(
@@ -184,15 +188,15 @@ export class Engine {
         machine,
         proposals,
         entryAt: (index) => core.entryAt(index),
-        settled: (proposal) => meters.commitTime.observe(clock.now() - proposal.at),
+        settled: (proposal) => metrics.commitTime.observe(clock.now() - proposal.at),
         applied: (upTo, entries, bytes, tookMs) => {
-          meters.fsmApply.observe(tookMs);
-          meters.commitNumLogs.set(entries);
-          meters.appliedIndex.set(upTo);
-          meters.lastIndex.set(core.lastIndex);
-          meters.logBytes.set(core.logBytes);
+          metrics.fsmApply.observe(tookMs);
+          metrics.commitNumLogs.set(entries);
+          metrics.appliedIndex.set(upTo);
+          metrics.lastIndex.set(core.lastIndex);
+          metrics.logBytes.set(core.logBytes);
           hooks.applied(upTo);
-          if (this.tracer.isWanted) this.tracer.progressed();
+          if (this.tracer.isActive) this.tracer.progressed();
           this.snapshotter.applied(bytes);
         },
       },
@@ -200,39 +204,39 @@ export class Engine {
     );
   }
 
-  #makeSnapshotter(): Snapshotter {
-    const { options, meters } = this.#parts;
+  #createSnapshotter(): Snapshotter {
+    const { options, metrics } = this.#deps;
     const { clock, machine, log, storage, snapshotEntries } = options;
     return new Snapshotter({
       clock,
       machine,
       log,
-      meters,
+      metrics,
       snapshots: storage.snapshots,
       everyEntries: snapshotEntries ?? SNAPSHOT_ENTRIES,
       appliedIndex: () => this.applier.appliedIndex,
       snapshotIndex: () => this.core.snapshotIndex,
       snapshotBytes: () => this.core.snapshotBytes,
       metaAt: (index) => this.core.snapshotMetaAt(index),
-      stable: (index) => this.stable(index),
+      stable: (index) => this.waitUntilStable(index),
       saved: (meta, sizeBytes) => this.step({ kind: "snapshot-saved", meta, sizeBytes }),
     });
   }
 
-  #makeInstaller(): Installer {
-    const { options, meters, hooks, proposals } = this.#parts;
+  #createInstaller(): Installer {
+    const { options, metrics, hooks, proposals } = this.#deps;
     const { clock, machine, log, storage } = options;
     return new Installer({
       clock,
       machine,
       log,
-      meters,
+      metrics,
       snapshots: storage.snapshots,
       written: (index, offset) => this.step({ kind: "chunk-written", index, offset }),
       appliedIndex: () => this.applier.appliedIndex,
       pause: () => this.applier.pause(),
       resumeAt: (index) => {
-        proposals.skipped(index);
+        proposals.rejectCoveredBySnapshot(index);
         this.applier.resumeAt(index);
         hooks.applied(this.applier.appliedIndex);
       },

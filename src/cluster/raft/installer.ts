@@ -4,8 +4,8 @@ import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import type { Index } from "../../lib/util/ids.ts";
 import type { Effect, SnapshotMeta } from "./core/index.ts";
 import { RESTORE_READ_BYTES } from "./limits.ts";
-import type { RaftMeters } from "./meters.ts";
-import type { SnapshotSink, SnapshotSource, SnapshotStore, StateMachine } from "./ports.ts";
+import type { RaftMetrics } from "./metrics.ts";
+import type { SnapshotSink, SnapshotSource, SnapshotStore, StateMachine } from "./interfaces.ts";
 
 export type ReceiveChunk = Effect & { readonly kind: "receive-chunk" };
 
@@ -14,9 +14,11 @@ export interface InstallerOptions {
   readonly machine: StateMachine;
   readonly snapshots: SnapshotStore;
   readonly log: Logger;
-  readonly meters: RaftMeters;
+  readonly metrics: RaftMetrics;
   readonly written: (index: Index, offset: number) => void;
-  /** Before and after the state is replaced; `restored` with the index that the state is at then. */
+  /**
+   * Applier controls, used around a restore. `resumeAt` receives the index of the restored state.
+   */
   readonly appliedIndex: () => Index;
   readonly pause: () => void;
   readonly resumeAt: (index: Index) => void;
@@ -24,7 +26,10 @@ export interface InstallerOptions {
   readonly failed: (index: Index) => void;
 }
 
-/** Takes an incoming snapshot: to disk part by part, then into the state machine. Raft paper §7. */
+/**
+ * Writes an incoming snapshot to disk chunk by chunk, then restores the state machine from it (Raft
+ * paper §7).
+ */
 export class Installer {
   readonly #options: InstallerOptions;
   #queue: Promise<void> = Promise.resolve();
@@ -36,7 +41,7 @@ export class Installer {
   }
 
   receive(chunk: ReceiveChunk): void {
-    this.#queue = this.#queue.then(() => this.#take(chunk));
+    this.#queue = this.#queue.then(() => this.#writeChunk(chunk));
   }
 
   async stop(): Promise<void> {
@@ -45,12 +50,13 @@ export class Installer {
     await this.#abort();
   }
 
-  async #take(chunk: ReceiveChunk): Promise<void> {
+  async #writeChunk(chunk: ReceiveChunk): Promise<void> {
     if (this.#stopped) return;
     const { meta, offset, data } = chunk;
     try {
       if (offset === 0) await this.#begin(meta);
-      if (this.#sink?.meta.index !== meta.index) return; // It failed at an earlier part, which was told.
+      // An earlier chunk failed, which was already reported.
+      if (this.#sink?.meta.index !== meta.index) return;
       if (data.length > 0) await this.#sink.sink.write(data);
       this.#options.written(meta.index, offset + data.length);
       if (chunk.last) await this.#finish(meta);
@@ -69,7 +75,7 @@ export class Installer {
   }
 
   async #finish(meta: SnapshotMeta): Promise<void> {
-    const { snapshots, machine, clock, log, meters } = this.#options;
+    const { snapshots, machine, clock, log, metrics } = this.#options;
     const start = clock.now();
     await this.#sink?.sink.commit();
     this.#sink = undefined;
@@ -83,8 +89,8 @@ export class Installer {
     try {
       if (this.#options.appliedIndex() < meta.index) {
         const begun = clock.now();
-        await machine.restore(reader(source), meta);
-        meters.fsmRestore.observe(clock.now() - begun);
+        await machine.restore(createSnapshotReader(source), meta);
+        metrics.fsmRestore.observe(clock.now() - begun);
       }
     } catch (error) {
       this.#options.resumeAt(0 as Index);
@@ -94,7 +100,7 @@ export class Installer {
     }
     this.#options.installed(meta, sizeBytes);
     this.#options.resumeAt(meta.index);
-    meters.installSnapshot.observe(clock.now() - start);
+    metrics.installSnapshot.observe(clock.now() - start);
     log.info("Snapshot installed", { index: meta.index, bytes: sizeBytes, ms: Math.round(clock.now() - start) });
   }
 
@@ -108,8 +114,8 @@ export class Installer {
   }
 }
 
-/** Reads a stored snapshot from its beginning to its end. */
-export function reader(source: SnapshotSource): () => Promise<Uint8Array> {
+/** Returns a function that reads a stored snapshot sequentially. */
+export function createSnapshotReader(source: SnapshotSource): () => Promise<Uint8Array> {
   let offset = 0;
   return async () => {
     const bytes = await source.readAt(offset, RESTORE_READ_BYTES);

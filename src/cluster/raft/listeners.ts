@@ -1,4 +1,4 @@
-/** Who wants to hear of something, until they say otherwise. */
+/** A set of listeners, each registered until disposed. */
 export class Listeners<T> {
   readonly #listeners = new Set<(value: T) => void>();
 
@@ -7,7 +7,7 @@ export class Listeners<T> {
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
-  tell(value: T): void {
+  emit(value: T): void {
     for (const listener of this.#listeners) listener(value);
   }
 }

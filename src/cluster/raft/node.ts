@@ -2,7 +2,7 @@ import type { Index, NodeId, Term } from "../../lib/util/ids.ts";
 import type { Configuration, MembershipChange, Role, ServerEntry, SnapshotMeta } from "./core/types.ts";
 import type { Trace } from "./tracer.ts";
 
-/** What one server knows of raft now; a plain value, taken at once. */
+/** A point-in-time copy of a server's Raft status. */
 export interface RaftStatus {
   readonly id: NodeId;
   readonly role: Role;
@@ -18,14 +18,14 @@ export interface RaftStatus {
   readonly configurationIndex: Index;
   /** Milliseconds since this server last heard from a leader; 0 on the leader, `undefined` when it never has. */
   readonly lastContactMs: number | undefined;
-  /** On the leader: what it knows of each other server. Empty elsewhere. */
+  /** Replication status of each peer. Empty on non-leaders. */
   readonly peers: readonly PeerStatus[];
 }
 
 export interface PeerStatus {
   readonly id: NodeId;
   readonly matchIndex: Index;
-  /** Milliseconds since its last answer; `undefined` when there was none in this term. */
+  /** Time since the peer's last response, or `undefined` if there was none in this term. */
   readonly lastContactMs: number | undefined;
   readonly state: "probe" | "replicate" | "snapshot";
 }
@@ -37,32 +37,43 @@ export interface LeadershipView {
 }
 
 /**
- * A server's part in one raft group.
+ * A member of a Raft group.
  *
- * Errors of the waiting calls: `not-leader` (nothing was done), `leadership-lost` and `timeout` (it may have happened),
- * `unavailable` (closing, or overloaded: the queue's bound is reached; nothing was done), `disk`.
+ * Async methods reject with `not-leader` or `unavailable` (closing or overloaded) if nothing was
+ * done, with `leadership-lost` or `timeout` if the outcome is unknown, or with `disk`.
  */
 export interface RaftNode extends AsyncDisposable {
-  /** Makes the command part of the log; resolves with the result of the state machine once it has been applied here. */
+  /**
+   * Replicates a command and resolves with the state machine's result once it is applied locally.
+   */
   propose(data: Uint8Array): Promise<unknown>;
-  /** Resolves when everything committed before the call has been applied here, and this server was leader meanwhile (read index, thesis §6.4). */
+  /**
+   * Confirms leadership and resolves once everything committed before the call is applied locally
+   * (ReadIndex, thesis §6.4).
+   */
   readBarrier(): Promise<Index>;
-  /** Whether reads of the leader's state are safe now without asking: its lease runs, and its term's first entry is applied. Thesis §6.4.1. */
+  /**
+   * Returns whether local reads are safe without a quorum check: the lease is valid and the term's
+   * first entry is applied (thesis §6.4.1).
+   */
   holdsLease(): boolean;
-  /** Resolves when the index has been applied here; rejects with `timeout`. */
+  /** Resolves once the index is applied locally, or rejects with `timeout`. */
   waitApplied(index: Index, timeoutMs: number): Promise<void>;
   changeMembership(change: MembershipChange): Promise<void>;
-  /** To `to`, or to the voter that is furthest on. Resolves when this server has seen the new leader. Thesis §3.10. */
+  /**
+   * Transfers leadership to `to`, or to the most up-to-date voter. Resolves once the new leader is
+   * observed (thesis §3.10).
+   */
   transferLeadership(to?: NodeId): Promise<void>;
-  /** Starts a cluster of these servers, if and only if this server's log is empty; `conflict` otherwise. */
+  /** Bootstraps a cluster with these servers. Rejects with `conflict` unless the log is empty. */
   bootstrap(servers: readonly ServerEntry[]): Promise<void>;
-  /** Takes a snapshot now. Resolves with what it stands for; the log is cut. */
+  /** Takes a snapshot, compacts the log and resolves with the snapshot metadata. */
   snapshotNow(): Promise<SnapshotMeta>;
   status(): RaftStatus;
-  /** Calls once, with the way of the next entry that this server appends as leader. */
-  traceNext(told: (trace: Trace) => void): Disposable;
-  /** Called in the turn in which role, term or leader change. */
+  /** Traces the next entry that this server appends as leader, and calls the listener once. */
+  traceNext(listener: (trace: Trace) => void): Disposable;
+  /** Registers a listener that is called synchronously when the role, term or leader changes. */
   onLeadership(listener: (view: LeadershipView) => void): Disposable;
-  /** Called in the turn in which a configuration is put in force. */
+  /** Registers a listener that is called synchronously when a configuration takes effect. */
   onConfiguration(listener: (configuration: Configuration) => void): Disposable;
 }

@@ -1,9 +1,12 @@
 import type { Clock, Logger, Metrics, Random } from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { Configuration } from "./core/types.ts";
-import type { RaftStorage, RaftTransport, StateMachine } from "./ports.ts";
+import type { RaftStorage, RaftTransport, StateMachine } from "./interfaces.ts";
 
-/** What a server's part in raft is made of. The caller owns storage, transport and machine and closes them after the node. */
+/**
+ * Options for a Raft node. The caller owns the storage, transport and state machine, and closes
+ * them after the node.
+ */
 export interface RaftOptions {
   readonly id: NodeId;
   readonly storage: RaftStorage;
@@ -13,14 +16,26 @@ export interface RaftOptions {
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
-  /** Stretches the times of raft: election 500 to 1000 ms, withholding 250 ms, lease 200 ms, times this; a heartbeat goes every 100 ms, or every tick of 10 ms times this. Default 5, as Consul's. */
+  /**
+   * Scales the 10 ms tick, and with it the election timeout (500 to 1000 ms), vote withholding (250
+   * ms) and lease (200 ms). Heartbeats are sent every 100 ms, or every tick if that is longer.
+   * Defaults to 5, as in Consul.
+   */
   readonly raftMultiplier?: number;
-  /** Snapshot after so many entries since the last. Consul's `raft_snapshot_threshold`. Default `SNAPSHOT_ENTRIES`. */
+  /**
+   * Entries between snapshots (Consul's `raft_snapshot_threshold`). Defaults to `SNAPSHOT_ENTRIES`.
+   */
   readonly snapshotEntries?: number;
-  /** Entries kept behind a snapshot for slow followers. Consul's `raft_trailing_logs`. Default `TAIL_ENTRIES`. */
+  /**
+   * Entries retained after a snapshot for slow followers (Consul's `raft_trailing_logs`). Defaults
+   * to `TAIL_ENTRIES`.
+   */
   readonly tailEntries?: number;
-  /** Loses the quorum's word and starts with this configuration: see `recoverRaft`, which is done first. */
+  /** Forces this configuration at startup, after quorum loss. See `recoverRaft`. */
   readonly recover?: Configuration | undefined;
-  /** Told once when the disk failed: the node has stopped leading and answers everything with code `disk`. */
+  /**
+   * Called once on a disk failure. The node has stepped down and rejects all calls with code
+   * `disk`.
+   */
   readonly onDiskFailure?: (error: unknown) => void;
 }

@@ -11,91 +11,103 @@ export interface Proposal {
   readonly reject: (error: KvorumError) => void;
 }
 
-/** Proposals on their way: first gathered, then in the log, then settled with what the state machine said. */
+/**
+ * Tracks proposals as they are queued, appended to the log and resolved with the state machine's
+ * result.
+ */
 export class Proposals {
-  #gathered: Proposal[] = [];
-  readonly #placed = new Map<Index, Proposal>();
+  #queued: Proposal[] = [];
+  readonly #appended = new Map<Index, Proposal>();
   #bytes = 0;
 
   get gathered(): number {
-    return this.#gathered.length;
+    return this.#queued.length;
   }
 
-  /** Rejects with `unavailable` when too many wait, and with `too-large`: nothing was done then. */
+  /**
+   * Queues a proposal. Rejects with `unavailable` if the queue is full, or with `too-large`;
+   * neither has any effect.
+   */
   add(data: Uint8Array, at: MonotonicMs): Promise<unknown> {
     if (data.length > MAX_ENTRY_BYTES) return Promise.reject(new KvorumError("too-large", `Cannot propose ${data.length} bytes: at most ${MAX_ENTRY_BYTES}`));
-    const waiting = this.#gathered.length + this.#placed.size;
+    const waiting = this.#queued.length + this.#appended.size;
     if (waiting >= MAX_WAITING_PROPOSALS || (waiting > 0 && this.#bytes + data.length > MAX_WAITING_BYTES)) {
       return Promise.reject(new KvorumError("unavailable", `Cannot propose: ${waiting} proposals are already waiting`));
     }
     this.#bytes += data.length;
     return new Promise((resolve, reject) => {
-      this.#gathered.push({ data, at, term: undefined, resolve, reject });
+      this.#queued.push({ data, at, term: undefined, resolve, reject });
     });
   }
 
-  /** The next batch to be appended. */
+  /** Removes and returns the next batch to append. */
   take(): readonly Proposal[] {
-    if (this.#gathered.length <= MAX_BATCH) {
-      const all = this.#gathered;
-      this.#gathered = [];
+    if (this.#queued.length <= MAX_BATCH) {
+      const all = this.#queued;
+      this.#queued = [];
       return all;
     }
-    return this.#gathered.splice(0, MAX_BATCH);
+    return this.#queued.splice(0, MAX_BATCH);
   }
 
-  /** The batch stands in the log from `first` on. */
-  place(batch: readonly Proposal[], first: Index, term: Term): void {
+  /** Records that the batch was appended starting at index `first`. */
+  markAppended(batch: readonly Proposal[], first: Index, term: Term): void {
     let index = first as number;
     for (const proposal of batch) {
       proposal.term = term;
-      this.#placed.set(index++ as Index, proposal);
+      this.#appended.set(index++ as Index, proposal);
     }
   }
 
-  /** Takes out who waits for the entry at `index`; rejects it when another entry has come to stand there. */
+  /**
+   * Removes and returns the proposal at `index`. Rejects it instead if an entry from another term
+   * replaced it.
+   */
   applied(index: Index, term: Term): Proposal | undefined {
-    if (this.#placed.size === 0) return undefined;
-    const proposal = this.#placed.get(index);
+    if (this.#appended.size === 0) return undefined;
+    const proposal = this.#appended.get(index);
     if (proposal === undefined) return undefined;
-    this.#placed.delete(index);
+    this.#appended.delete(index);
     this.#bytes -= proposal.data.length;
     if (proposal.term === term) return proposal;
-    proposal.reject(lost());
+    proposal.reject(leadershipLostError());
     return undefined;
   }
 
-  refuse(batch: readonly Proposal[], error: KvorumError): void {
+  rejectBatch(batch: readonly Proposal[], error: KvorumError): void {
     for (const proposal of batch) {
       this.#bytes -= proposal.data.length;
       proposal.reject(error);
     }
   }
 
-  /** What is in the log above `above` may still happen, or not. What is committed happens, and is settled when it is applied. */
-  losePlaced(above: number, error: KvorumError = lost()): void {
+  /**
+   * Rejects appended proposals above `above`, whose outcome is unknown. Committed ones still
+   * resolve when applied.
+   */
+  rejectAppended(above: number, error: KvorumError = leadershipLostError()): void {
     this.#rejectWhere((index) => index > above, error);
   }
 
-  /** A snapshot took the place of these entries: they happened, and what the state machine said to each is not known. */
-  skipped(upTo: number): void {
-    this.#rejectWhere((index) => index <= upTo, lost());
+  /** Rejects proposals covered by an installed snapshot, since their results are unknown. */
+  rejectCoveredBySnapshot(upTo: number): void {
+    this.#rejectWhere((index) => index <= upTo, leadershipLostError());
   }
 
-  #rejectWhere(chosen: (index: number) => boolean, error: KvorumError): void {
+  #rejectWhere(matches: (index: number) => boolean, error: KvorumError): void {
     const rejected: Proposal[] = [];
-    for (const [index, proposal] of this.#placed) if (chosen(index)) rejected.push(proposal);
-    for (const index of [...this.#placed.keys()]) if (chosen(index)) this.#placed.delete(index);
-    this.refuse(rejected, error);
+    for (const [index, proposal] of this.#appended) if (matches(index)) rejected.push(proposal);
+    for (const index of [...this.#appended.keys()]) if (matches(index)) this.#appended.delete(index);
+    this.rejectBatch(rejected, error);
   }
 
-  refuseGathered(error: KvorumError): void {
-    const gathered = this.#gathered;
-    this.#gathered = [];
-    this.refuse(gathered, error);
+  rejectQueued(error: KvorumError): void {
+    const queued = this.#queued;
+    this.#queued = [];
+    this.rejectBatch(queued, error);
   }
 }
 
-function lost(): KvorumError {
+function leadershipLostError(): KvorumError {
   return new KvorumError("leadership-lost", "Leadership was lost during the write");
 }

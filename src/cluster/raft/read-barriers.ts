@@ -7,60 +7,63 @@ interface Barrier {
 }
 
 export interface ReadBarriersOptions {
-  /** Asks the core for a read index; `ready` or `failAll` is called in the end. */
-  readonly ask: (batch: number) => void;
+  /** Requests a read index from the core, which eventually leads to `ready` or `failAll`. */
+  readonly requestReadIndex: (batch: number) => void;
   readonly waitApplied: (index: Index) => Promise<Index>;
 }
 
-/** Barriers of one turn, and all that come while one round is under way, share the next round. Thesis §6.4. */
+/**
+ * Batches read barriers. Those requested in one tick, or during a confirmation round, share the
+ * next round (thesis §6.4).
+ */
 export class ReadBarriers {
   readonly #options: ReadBarriersOptions;
-  #gathered: Barrier[] = [];
-  #asked: Barrier[] = [];
+  #queued: Barrier[] = [];
+  #inFlight: Barrier[] = [];
   #batch = 0;
 
   constructor(options: ReadBarriersOptions) {
     this.#options = options;
   }
 
-  get gathered(): number {
-    return this.#gathered.length;
+  get queued(): number {
+    return this.#queued.length;
   }
 
   add(): Promise<Index> {
     return new Promise((resolve, reject) => {
-      this.#gathered.push({ resolve, reject });
+      this.#queued.push({ resolve, reject });
     });
   }
 
-  /** Begins a round with what has gathered, unless one is under way. */
+  /** Starts a round for the queued barriers unless one is in progress. */
   flush(): void {
-    if (this.#gathered.length === 0 || this.#asked.length > 0) return;
-    this.#asked = this.#gathered;
-    this.#gathered = [];
-    this.#options.ask(++this.#batch);
+    if (this.#queued.length === 0 || this.#inFlight.length > 0) return;
+    this.#inFlight = this.#queued;
+    this.#queued = [];
+    this.#options.requestReadIndex(++this.#batch);
   }
 
   ready(batch: number, index: Index): void {
     if (batch !== this.#batch) return;
-    const asked = this.#asked;
-    this.#asked = [];
+    const barriers = this.#inFlight;
+    this.#inFlight = [];
     this.#options.waitApplied(index).then(
       () => {
-        for (const barrier of asked) barrier.resolve(index);
+        for (const barrier of barriers) barrier.resolve(index);
       },
       (error: KvorumError) => {
-        for (const barrier of asked) barrier.reject(error);
+        for (const barrier of barriers) barrier.reject(error);
       },
     );
     this.flush();
   }
 
-  /** The office is lost: nothing was done, the next leader may be asked. */
+  /** Rejects all barriers after losing leadership. Callers can safely retry on the new leader. */
   failAll(error = new KvorumError("not-leader", "Cannot read: this server is not the leader")): void {
-    const all = [...this.#asked, ...this.#gathered];
-    this.#asked = [];
-    this.#gathered = [];
+    const all = [...this.#inFlight, ...this.#queued];
+    this.#inFlight = [];
+    this.#queued = [];
     for (const barrier of all) barrier.reject(error);
   }
 }

@@ -1,11 +1,11 @@
 import type { Clock } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asIndex, asTerm, type Index } from "../../lib/util/ids.ts";
-import { type Configuration, configurationFault, configurationOf, type Entry, fittingEntries, type SnapshotMeta } from "./core/index.ts";
-import { reader } from "./installer.ts";
-import { APPLY_LOOK, APPLY_SLICE_MS } from "./limits.ts";
-import type { RaftStorage, StateMachine, StoredRaft } from "./ports.ts";
-import { nextTurn } from "./turn.ts";
+import { type Configuration, validateRaftConfiguration, buildRaftConfiguration, type Entry, entriesConsistentWithSnapshot, type SnapshotMeta } from "./core/index.ts";
+import { createSnapshotReader } from "./installer.ts";
+import { APPLY_CLOCK_CHECK_ENTRIES, APPLY_SLICE_MS } from "./limits.ts";
+import type { RaftStorage, StateMachine, StoredRaft } from "./interfaces.ts";
+import { yieldToEventLoop } from "./yield.ts";
 
 export interface RestoreOptions {
   readonly storage: RaftStorage;
@@ -13,18 +13,21 @@ export interface RestoreOptions {
   readonly clock: Clock;
 }
 
-/** What a server begins with: the disk's content, and the state machine as of `appliedIndex`. */
+/** A server's startup state: the stored data, with the state machine restored to `appliedIndex`. */
 export interface Restored {
   readonly stored: StoredRaft;
   readonly snapshotBytes: number;
   readonly appliedIndex: Index;
 }
 
-/** Loads the log, drops what a crash left unfit, and brings the machine up to the newest snapshot. */
+/**
+ * Loads the log, discards entries that a crash left inconsistent with the snapshot, and restores
+ * the latest snapshot.
+ */
 export async function restoreRaft({ storage, machine }: RestoreOptions): Promise<Restored> {
   const loaded = await storage.log.load();
   const { snapshot } = loaded;
-  const entries = fittingEntries(loaded.entries, snapshot);
+  const entries = entriesConsistentWithSnapshot(loaded.entries, snapshot);
   const stored: StoredRaft = { ...loaded, entries };
   if (snapshot === undefined) return { stored, snapshotBytes: 0, appliedIndex: asIndex(0) };
   if (entries.length < loaded.entries.length) {
@@ -40,7 +43,7 @@ export async function restoreRaft({ storage, machine }: RestoreOptions): Promise
     throw new KvorumError("corrupt", `Cannot restore the state: the log continues from a snapshot at ${snapshot.index}, which is missing`);
   }
   try {
-    await machine.restore(reader(source), snapshot);
+    await machine.restore(createSnapshotReader(source), snapshot);
     return { stored, snapshotBytes: source.sizeBytes, appliedIndex: snapshot.index };
   } finally {
     await source.close();
@@ -48,17 +51,18 @@ export async function restoreRaft({ storage, machine }: RestoreOptions): Promise
 }
 
 /**
- * Gives a server a new configuration by force, for a cluster that lost its quorum: takes everything in its log for committed,
- * stores a snapshot of that with `configuration`, and cuts the log behind it. What other servers had acknowledged and this one has not
- * got is lost; what this one has got and was never committed comes true. All servers of the new configuration must be recovered so,
- * while none of them runs. Safe to run again after a crash.
+ * Forces a new configuration after quorum loss. Treats the whole local log as committed, stores a
+ * snapshot with `configuration`, and compacts the log. Committed entries that this server lacks are
+ * lost, and its uncommitted entries take effect. Run it on every server in the new configuration
+ * while all are stopped. Safe to repeat after a crash.
  *
- * Rejects with `conflict` when there is nothing to recover, `bad-request` when the configuration is no good.
+ * Rejects with `conflict` if there is no state to recover, or `bad-request` if the configuration is
+ * invalid.
  */
 export async function recoverRaft(options: RestoreOptions & { readonly configuration: Configuration }): Promise<Restored> {
   const { storage, machine } = options;
-  const fault = configurationFault(options.configuration.servers);
-  if (fault !== undefined) throw new KvorumError("bad-request", `Cannot recover: ${fault}`);
+  const problem = validateRaftConfiguration(options.configuration.servers);
+  if (problem !== undefined) throw new KvorumError("bad-request", `Cannot recover: ${problem}`);
   const { stored, appliedIndex } = await restoreRaft(options);
   const meta = recoveredMeta(stored, options.configuration);
   if (meta === undefined) throw new KvorumError("conflict", "Cannot recover: this server has no log and no snapshot");
@@ -69,20 +73,20 @@ export async function recoverRaft(options: RestoreOptions & { readonly configura
   return { stored: { hardState: stored.hardState, snapshot: meta, entries: [] }, snapshotBytes, appliedIndex: meta.index };
 }
 
-/** What a recovery from this disk stands for; `undefined` when the disk is empty. */
+/** Returns the metadata of the recovery snapshot, or `undefined` if there is no stored state. */
 export function recoveredMeta(stored: StoredRaft, configuration: Configuration): SnapshotMeta | undefined {
   const last = stored.entries[stored.entries.length - 1] ?? stored.snapshot;
   if (last === undefined) return undefined;
   const { index, term } = last;
-  return { index, term: asTerm(term), configuration: configurationOf(configuration.servers), configurationIndex: index };
+  return { index, term: asTerm(term), configuration: buildRaftConfiguration(configuration.servers), configurationIndex: index };
 }
 
 async function applyAll({ machine, clock }: RestoreOptions, entries: readonly Entry[], after: Index): Promise<void> {
   let start = clock.now();
   for (const [at, entry] of entries.entries()) {
     if (entry.kind === "command" && entry.index > after) machine.apply(entry.index, entry.data);
-    if (at % APPLY_LOOK !== 0 || clock.now() - start < APPLY_SLICE_MS) continue;
-    await nextTurn(clock);
+    if (at % APPLY_CLOCK_CHECK_ENTRIES !== 0 || clock.now() - start < APPLY_SLICE_MS) continue;
+    await yieldToEventLoop(clock);
     start = clock.now();
   }
 }
@@ -99,7 +103,7 @@ async function storeSnapshot({ storage, machine }: RestoreOptions, meta: Snapsho
     await sink.commit();
     return bytes;
   } catch (error) {
-    await sink.abort().catch(() => {}); // the first failure is the one to tell
+    await sink.abort().catch(() => {}); // report the original error
     throw error;
   } finally {
     view.release();

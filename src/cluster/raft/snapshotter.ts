@@ -7,49 +7,55 @@ import {
   APPLY_SLICE_MS,
   ENTRY_OVERHEAD_BYTES,
   SNAPSHOT_BYTES,
-  SNAPSHOT_HURRY_BYTES,
+  SNAPSHOT_UNTHROTTLE_BYTES,
   SNAPSHOT_LOG_SHARE,
-  SNAPSHOT_REST_MS,
+  SNAPSHOT_THROTTLE_MS,
   SNAPSHOT_RETRY_MS,
 } from "./limits.ts";
-import type { RaftMeters } from "./meters.ts";
-import type { SnapshotSink, SnapshotStore, StateMachine, StateSnapshot } from "./ports.ts";
-import { nextTurn } from "./turn.ts";
+import type { RaftMetrics } from "./metrics.ts";
+import type { SnapshotSink, SnapshotStore, StateMachine, StateSnapshot } from "./interfaces.ts";
+import { yieldToEventLoop } from "./yield.ts";
 
 export interface SnapshotterOptions {
   readonly clock: Clock;
   readonly machine: StateMachine;
   readonly snapshots: SnapshotStore;
   readonly log: Logger;
-  readonly meters: RaftMeters;
+  readonly metrics: RaftMetrics;
   readonly everyEntries: number;
   readonly appliedIndex: () => Index;
   readonly snapshotIndex: () => Index;
-  /** Size of the newest snapshot; 0 without one. */
+  /** Returns the size of the latest snapshot, or 0 if there is none. */
   readonly snapshotBytes: () => number;
-  /** `undefined` when there is nothing to stand for. */
+  /** Returns the snapshot metadata at `index`, or `undefined` if no snapshot can be taken there. */
   readonly metaAt: (index: Index) => SnapshotMeta | undefined;
-  /** Resolves when the log up to `index` is on this server's disk: a snapshot never runs ahead of its log. */
+  /**
+   * Resolves once the local log is persisted up to `index`. A snapshot must never be ahead of the
+   * stored log.
+   */
   readonly stable: (index: Index) => Promise<void>;
-  /** It is stored: cut the log. */
+  /** Called once the snapshot is stored, to compact the log. */
   readonly saved: (meta: SnapshotMeta, sizeBytes: number) => void;
 }
 
-/** Takes snapshots beside all other work: the view costs nothing, its bytes are written in slices. */
+/**
+ * Takes snapshots in the background, capturing a cheap view of the state and writing it in time
+ * slices.
+ */
 export class Snapshotter {
   readonly #options: SnapshotterOptions;
   #running: Promise<SnapshotMeta> | undefined;
   #bytes = 0;
   #notBefore = 0 as MonotonicMs;
   #stopped = false;
-  /** Whether somebody waits for the snapshot under way. */
+  /** Whether a caller is waiting for the current snapshot. */
   #awaited = false;
 
   constructor(options: SnapshotterOptions) {
     this.#options = options;
   }
 
-  /** Entries were applied: takes a snapshot when enough have gathered. */
+  /** Records applied bytes and starts a snapshot when a threshold is reached. */
   applied(bytes: number): void {
     const { clock, appliedIndex, snapshotIndex, snapshotBytes, everyEntries } = this.#options;
     this.#bytes += bytes;
@@ -57,11 +63,14 @@ export class Snapshotter {
     if (this.#bytes + entries * ENTRY_OVERHEAD_BYTES < snapshotBytes() * SNAPSHOT_LOG_SHARE) return;
     const due = entries >= everyEntries || this.#bytes >= SNAPSHOT_BYTES;
     if (!due || this.#running !== undefined || clock.now() < this.#notBefore) return;
-    this.take().catch(() => {}); // `#run` has logged it; the next attempt comes by itself
+    this.take().catch(() => {}); // `#run` logs the error, and a later call retries
     this.#awaited = false;
   }
 
-  /** Takes one now, or joins the one under way; the newest stands when nothing was applied since. */
+  /**
+   * Takes a snapshot or joins the one in progress. Returns the existing one if nothing was applied
+   * since.
+   */
   async take(): Promise<SnapshotMeta> {
     this.#awaited = true;
     if (this.#running === undefined) {
@@ -78,17 +87,17 @@ export class Snapshotter {
   }
 
   async #run(): Promise<SnapshotMeta> {
-    const { clock, machine, meters, log, metaAt, appliedIndex } = this.#options;
+    const { clock, machine, metrics, log, metaAt, appliedIndex } = this.#options;
     const meta = metaAt(appliedIndex());
     if (meta === undefined) throw new KvorumError("conflict", "Cannot take a snapshot: nothing has been applied yet");
     if (meta.index === this.#options.snapshotIndex()) return meta;
     const start = clock.now();
     const view = machine.snapshot();
-    meters.fsmSnapshot.observe(clock.now() - start);
+    metrics.fsmSnapshot.observe(clock.now() - start);
     this.#bytes = 0;
     try {
       const sizeBytes = await this.#write(meta, view);
-      meters.takeSnapshot.observe(clock.now() - start);
+      metrics.takeSnapshot.observe(clock.now() - start);
       log.info("Snapshot stored", { index: meta.index, bytes: sizeBytes, ms: Math.round(clock.now() - start) });
       return meta;
     } catch (error) {
@@ -102,21 +111,21 @@ export class Snapshotter {
   }
 
   async #write(meta: SnapshotMeta, view: StateSnapshot): Promise<number> {
-    const { clock, snapshots, meters } = this.#options;
+    const { clock, snapshots, metrics } = this.#options;
     const createdAt = clock.now();
     const sink = await snapshots.create(meta);
-    meters.snapshotCreate.observe(clock.now() - createdAt);
+    metrics.snapshotCreate.observe(clock.now() - createdAt);
     try {
       const sizeBytes = await this.#copy(view, sink, meta.index);
       await this.#options.stable(meta.index);
       if (this.#stopped) throw new KvorumError("unavailable", "Cannot take a snapshot: closing");
       if (this.#options.snapshotIndex() >= meta.index) throw new KvorumError("conflict", "Cannot store a snapshot: a newer one was received meanwhile");
       await sink.commit();
-      meters.snapshotPersist.observe(clock.now() - createdAt);
+      metrics.snapshotPersist.observe(clock.now() - createdAt);
       this.#options.saved(meta, sizeBytes);
       return sizeBytes;
     } catch (error) {
-      await sink.abort().catch(() => {}); // the first failure is the one to tell
+      await sink.abort().catch(() => {}); // report the original error
       throw error;
     }
   }
@@ -131,7 +140,7 @@ export class Snapshotter {
       await sink.write(chunk);
       if (clock.now() - sliceStart < APPLY_SLICE_MS) continue;
       const grown = this.#bytes + (appliedIndex() - index) * ENTRY_OVERHEAD_BYTES;
-      await (this.#awaited || grown >= SNAPSHOT_HURRY_BYTES ? nextTurn(clock) : pause(clock, SNAPSHOT_REST_MS));
+      await (this.#awaited || grown >= SNAPSHOT_UNTHROTTLE_BYTES ? yieldToEventLoop(clock) : pause(clock, SNAPSHOT_THROTTLE_MS));
       sliceStart = clock.now();
     }
     return sizeBytes;

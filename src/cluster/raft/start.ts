@@ -4,8 +4,8 @@ import type { RaftOptions } from "./options.ts";
 import { recoverRaft, restoreRaft } from "./recover.ts";
 
 /**
- * Loads what the disk holds, brings the state machine up to the newest snapshot and joins in.
- * Rejects with `corrupt` or `disk` when the disk cannot be trusted or read; with `recover` also as `recoverRaft` does.
+ * Restores the stored state and starts the Raft node. Rejects with `corrupt` or `disk` if storage
+ * is damaged or unreadable. With `recover`, may also reject like `recoverRaft`.
  */
 export async function startRaft(options: RaftOptions): Promise<RaftNode> {
   const { storage, machine, clock, log, metrics, recover } = options;

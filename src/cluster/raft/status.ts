@@ -1,21 +1,21 @@
 import type { NodeId } from "../../lib/util/ids.ts";
-import type { Contacts } from "./contacts.ts";
+import type { ContactTracker } from "./contacts.ts";
 import { findServer, type RaftCore } from "./core/index.ts";
 import type { Engine } from "./engine.ts";
 import type { RaftStatus } from "./node.ts";
 
-/** Who leads, as far as this server knows, and where it is; the address is empty when the configuration does not say. */
-export function leaderOf(core: RaftCore): RaftStatus["leader"] {
+/** Returns the known leader. Its address is empty if it is not in the configuration. */
+export function getRaftLeader(core: RaftCore): RaftStatus["leader"] {
   const { leader, configuration } = core;
   return leader === undefined ? undefined : { id: leader, address: findServer(configuration, leader)?.address ?? "" };
 }
 
-export function statusOf(id: NodeId, { core, applier }: Engine, contacts: Contacts): RaftStatus {
+export function buildRaftStatus(id: NodeId, { core, applier }: Engine, contacts: ContactTracker): RaftStatus {
   return {
     id,
     role: core.role,
     term: core.term,
-    leader: leaderOf(core),
+    leader: getRaftLeader(core),
     commitIndex: core.commitIndex,
     appliedIndex: applier.appliedIndex,
     lastLogIndex: core.lastIndex,

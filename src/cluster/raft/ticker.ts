@@ -1,13 +1,13 @@
 import type { Clock, MonotonicMs } from "../../lib/platform/index.ts";
 import { EARLY_TIMER_MS } from "./limits.ts";
 
-/** What a call of the ticker tells. */
+/** The time that passed since the previous tick callback. */
 export interface Ticks {
-  /** Whole ticks that have gone by, at least one. */
+  /** Whole ticks elapsed, at least 1. */
   readonly elapsed: number;
-  /** How many of them were waited for on purpose: those beyond are lateness. */
+  /** The scheduled part of `elapsed`. The rest is lateness. */
   readonly counted: number;
-  /** The call was due so long ago. */
+  /** How late the callback is. */
   readonly lateMs: number;
 }
 
@@ -15,19 +15,22 @@ export interface TickerOptions {
   readonly clock: Clock;
   readonly tickMs: number;
   readonly tick: (ticks: Ticks) => void;
-  /** For so many ticks from the last one given on nothing is due, at least 1: an idle server is not woken for each. */
+  /**
+   * Returns the ticks until the next deadline, at least 1, so that an idle server does not wake on
+   * every tick.
+   */
   readonly quiet: () => number;
 }
 
 /**
- * Ticks by the clock, on a grid of whole ticks: several at once where nothing is due between. Ticks that come late (this process did not run) first let
- * the loop handle what waits in the sockets: a leader's word that arrived meanwhile must count before an election begins.
+ * Delivers Raft ticks, batching them while nothing is due. After a stall, it first lets the event
+ * loop process pending I/O, so that a heartbeat received in the meantime prevents an election.
  */
 export class Ticker {
   readonly #options: TickerOptions;
-  /** The moment, on a grid of whole ticks, up to which ticks were given. */
+  /** Tick-aligned time up to which ticks have been delivered. */
   #at: MonotonicMs;
-  /** So many ticks after that moment the timer is due. */
+  /** Ticks from `#at` until the timer fires. */
   #stride = 1;
   #timer: Disposable | undefined;
   #stopped = false;
@@ -38,13 +41,16 @@ export class Ticker {
     this.#arm();
   }
 
-  /** Whole ticks since the last one given, rounded up. */
+  /** Ticks since the last delivered one, rounded up. */
   get since(): number {
     const { clock, tickMs } = this.#options;
     return Math.ceil((clock.now() - this.#at) / tickMs);
   }
 
-  /** Gives the ticks that have gone by while nothing was due: before anything else is done, so that it is done at its time. */
+  /**
+   * Delivers the ticks that passed while idle. Call before handling an event so that it sees the
+   * current time.
+   */
   catchUp(): void {
     const elapsed = this.#elapsed();
     if (elapsed === 0 || elapsed >= this.#stride || this.#stopped) return;
@@ -53,8 +59,8 @@ export class Ticker {
     this.#options.tick({ elapsed, counted: elapsed, lateMs: 0 });
   }
 
-  /** To be called when something may have become due sooner. */
-  review(): void {
+  /** Re-arms the timer if the next deadline has moved earlier. */
+  reschedule(): void {
     if (this.#stopped || this.#options.quiet() >= this.#stride) return;
     this.#timer?.[Symbol.dispose]();
     this.#arm();
@@ -75,11 +81,11 @@ export class Ticker {
   #due(): void {
     const { clock, tickMs } = this.#options;
     const lateMs = clock.now() - this.#at - this.#stride * tickMs;
-    if (lateMs < tickMs) this.#give(Math.max(0, lateMs));
-    else clock.soon(() => clock.soon(() => this.#give(lateMs)));
+    if (lateMs < tickMs) this.#deliver(Math.max(0, lateMs));
+    else clock.soon(() => clock.soon(() => this.#deliver(lateMs)));
   }
 
-  #give(lateMs: number): void {
+  #deliver(lateMs: number): void {
     if (this.#stopped) return;
     const elapsed = this.#elapsed();
     const counted = Math.min(elapsed, Math.max(1, this.#stride));

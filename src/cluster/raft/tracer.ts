@@ -1,18 +1,18 @@
 import type { Clock, MonotonicMs } from "../../lib/platform/index.ts";
 import type { Index, NodeId, Term } from "../../lib/util/ids.ts";
 import type { Effect, RaftCore, RaftEvent } from "./core/index.ts";
-import { TRACE_LATECOMERS_MS } from "./limits.ts";
+import { TRACE_FOLLOWER_WAIT_MS } from "./limits.ts";
 
-/** How one entry went through the leader's log. Times are milliseconds since it was appended. */
+/** Timing of one entry on the leader, in milliseconds since it was appended. */
 export interface Trace {
   readonly index: Index;
   readonly term: Term;
   readonly bytes: number;
-  /** How many entries were appended with it. */
+  /** Number of entries in its batch. */
   readonly batch: number;
-  /** On this server's disk. */
+  /** When the leader persisted it. */
   readonly syncedMs: number | undefined;
-  /** When others were heard to have it on theirs, in that order. */
+  /** When each follower acknowledged it, in order. */
   readonly followers: readonly { readonly id: NodeId; readonly ms: number }[];
   readonly committedMs: number;
   readonly appliedMs: number;
@@ -30,12 +30,12 @@ interface Traced {
   appliedMs?: number;
 }
 
-/** Follows one entry at a time, and only while somebody wants to know: otherwise it costs a look at a flag for each event. */
+/** Traces one entry at a time, on request. When inactive, it costs one flag check per event. */
 export class Tracer {
   readonly #clock: Clock;
   readonly #core: RaftCore;
   readonly #appliedIndex: () => Index;
-  #wanted: ((trace: Trace) => void)[] = [];
+  #listeners: ((trace: Trace) => void)[] = [];
   #traced: Traced | undefined;
 
   constructor({ clock, core, appliedIndex }: { readonly clock: Clock; readonly core: RaftCore; readonly appliedIndex: () => Index }) {
@@ -44,27 +44,27 @@ export class Tracer {
     this.#appliedIndex = appliedIndex;
   }
 
-  get isWanted(): boolean {
-    return this.#wanted.length > 0;
+  get isActive(): boolean {
+    return this.#listeners.length > 0;
   }
 
-  /** Calls once, with the way of the next entry that is appended here. */
-  next(told: (trace: Trace) => void): Disposable {
-    this.#wanted.push(told);
+  /** Calls the listener once with the trace of the next appended entry. */
+  next(listener: (trace: Trace) => void): Disposable {
+    this.#listeners.push(listener);
     return {
       [Symbol.dispose]: () => {
-        this.#wanted = this.#wanted.filter((each) => each !== told);
+        this.#listeners = this.#listeners.filter((each) => each !== listener);
       },
     };
   }
 
-  /** After an event was taken, with its effects. */
-  look(event: RaftEvent, effects: readonly Effect[]): void {
+  /** Observes an event and its effects. */
+  observe(event: RaftEvent, effects: readonly Effect[]): void {
     if (event.kind === "propose") this.#begin(event.commands, effects);
     this.progressed();
   }
 
-  /** After anything that may have brought the entry on. */
+  /** Updates the trace after the entry may have progressed. */
   progressed(): void {
     const traced = this.#traced;
     if (traced === undefined) return;
@@ -72,7 +72,7 @@ export class Tracer {
     const ms = this.#clock.now() - traced.began;
     const { peers, stableIndex, commitIndex, role, term } = this.#core;
     if (role !== "leader" || term !== traced.term) {
-      this.#traced = undefined; // it may still be committed, by another leader
+      this.#traced = undefined; // another leader may still commit it
       return;
     }
     if (stableIndex >= index) traced.syncedMs ??= ms;
@@ -82,7 +82,7 @@ export class Tracer {
     const { committedMs, appliedMs } = traced;
     if (committedMs === undefined || appliedMs === undefined) return;
     const isComplete = traced.syncedMs !== undefined && followers.length >= peers.length;
-    if (isComplete || ms - appliedMs > TRACE_LATECOMERS_MS) this.#end({ ...traced, syncedMs: traced.syncedMs, committedMs, appliedMs });
+    if (isComplete || ms - appliedMs > TRACE_FOLLOWER_WAIT_MS) this.#end({ ...traced, syncedMs: traced.syncedMs, committedMs, appliedMs });
   }
 
   #begin(commands: readonly Uint8Array[], effects: readonly Effect[]): void {
@@ -93,9 +93,9 @@ export class Tracer {
   }
 
   #end({ index, term, bytes, batch, syncedMs, followers, committedMs, appliedMs }: Trace): void {
-    const wanted = this.#wanted;
-    this.#wanted = [];
+    const listeners = this.#listeners;
+    this.#listeners = [];
     this.#traced = undefined;
-    for (const told of wanted) told({ index, term, bytes, batch, syncedMs, followers, committedMs, appliedMs });
+    for (const listener of listeners) listener({ index, term, bytes, batch, syncedMs, followers, committedMs, appliedMs });
   }
 }

@@ -9,7 +9,7 @@ interface Waiter {
   timer: Disposable | undefined;
 }
 
-/** Who waits until an index has been applied here. */
+/** Tracks callers waiting for a log index to be reached. */
 export class Waiters {
   readonly #clock: Clock;
   readonly #waiting = new Set<Waiter>();
@@ -18,7 +18,7 @@ export class Waiters {
     this.#clock = clock;
   }
 
-  /** Rejects with `timeout` after `timeoutMs`, if that is given. */
+  /** Waits for `index`. Rejects with `timeout` after `timeoutMs`, if set. */
   add(index: Index, timeoutMs: number | undefined): Promise<Index> {
     return new Promise((resolve, reject) => {
       const waiter: Waiter = { index, resolve, reject, timer: undefined };

@@ -1,4 +1,4 @@
-import { nothingLeft, Parameters, takeCommon, takePlan, WatchCore, type WatchEvent } from "../../agent/watch/index.ts";
+import { rejectUnknownWatchParams, WatchParameters, parseCommonWatchParams, parseWatchPlan, WatchCore, type WatchEvent } from "../../agent/watch/index.ts";
 import { type Client, pause, readBlocking } from "../../api/client/index.ts";
 import { unreachable } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
@@ -27,9 +27,9 @@ export async function* watch(
   request: WatchRequest,
   signal: AbortSignal = new AbortController().signal,
 ): AsyncGenerator<JsonValue, void, undefined> {
-  const from = new Parameters({ ...request });
-  const plan = takePlan(from, takeCommon(from));
-  nothingLeft(from);
+  const from = new WatchParameters({ ...request });
+  const plan = parseWatchPlan(from, parseCommonWatchParams(from));
+  rejectUnknownWatchParams(from);
   const core = new WatchCore({ plan, digest: (text) => text, seen: undefined, fireAtStart: true });
   let answered = false;
   let event: WatchEvent = { kind: "begin" };

@@ -36,7 +36,7 @@ export async function openContainerNames(
   try {
     scope.use(
       await startDns({
-        place: { domain, altDomain, translateWanAddrs, datacenter: config.datacenter, nodeName: config.nodeName },
+        identity: { domain, altDomain, translateWanAddrs, datacenter: config.datacenter, nodeName: config.nodeName },
         settings: { ...config.dns, recursors, udpAnswerLimit: CONTAINER_ANSWERS },
         listenAddresses: ["0.0.0.0:53"],
         listenOn: overlay.network,

@@ -118,7 +118,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     missingCapabilities: () => overlay?.missingCapabilities() ?? { overlay: { reason: options.overlayError ?? "" } },
     sharedNetworks: overlay && {
       nameServers,
-      settingsOf: (network) => overlay.settingsOf(network),
+      getDriverSettings: (network) => overlay.settingsOf(network),
       adopt: (listed) => overlay.adopt(listed),
       expect: (networkId, address) => overlay.expect(networkId, address),
       keepAddresses: (networkId, addresses) => overlay.keepAddresses(networkId, addresses),

@@ -2,7 +2,7 @@ import { distanceSeconds, parseServerTags, type ServerInfo } from "../../cluster
 import { formatAddress } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Backend, DatacenterCoordinates } from "../../model/index.ts";
-import type { DatacentersPort } from "../../server/index.ts";
+import type { DatacenterRouter } from "../../server/index.ts";
 import type { Pools } from "./options.ts";
 import { RemoteBackend, type RemoteBackendOptions } from "./remote-backend.ts";
 import { ServerList } from "./server-list.ts";
@@ -10,7 +10,7 @@ import { ServerList } from "./server-list.ts";
 type Parts = Pick<RemoteBackendOptions, "rpc" | "platform" | "holdMs" | "defaultWaitMs"> & { readonly pools: Pools; readonly datacenter: string };
 
 /** The datacenters that the WAN pool knows, and their servers. */
-export class Datacenters implements DatacentersPort {
+export class Datacenters implements DatacenterRouter {
   readonly #with: Parts;
   readonly #backends = new Map<string, { readonly servers: ServerList; readonly backend: Backend }>();
 

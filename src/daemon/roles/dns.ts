@@ -19,7 +19,7 @@ export async function openDns({ options, backend, cache, local, scope }: Parts):
   if (config.dns.listen.length === 0) return undefined;
   const { domain, altDomain, translateWanAddrs } = config.dns;
   const place = { domain, altDomain, translateWanAddrs, datacenter: config.datacenter, nodeName: config.nodeName };
-  return scope.use(await startDns({ place, settings: dnsSettings(config), listenAddresses: config.dns.listen, local, backend, cache, platform }));
+  return scope.use(await startDns({ identity: place, settings: dnsSettings(config), listenAddresses: config.dns.listen, local, backend, cache, platform }));
 }
 
 /** What of DNS may change while the agent runs. */

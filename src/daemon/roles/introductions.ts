@@ -3,7 +3,7 @@ import { type Clock, formatAddress } from "../../lib/platform/index.ts";
 import { formatDurationMs } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Backend } from "../../model/index.ts";
-import { authMethods } from "../../server/auth-methods/index.ts";
+import { createAuthMethods } from "../../server/auth-methods/index.ts";
 import type { Definition, RuntimeConfig } from "../config/index.ts";
 
 /** What a server tells agents that come with nothing but a signed token: all that they need to be members. Consul docs, `auto_config`. */
@@ -19,7 +19,7 @@ export class Introductions {
   static async open(config: RuntimeConfig, clock: Pick<Clock, "wall">): Promise<Introductions | undefined> {
     const { authorization } = config.autoConfig;
     if (authorization === undefined) return undefined;
-    const logins = authMethods(clock);
+    const logins = createAuthMethods(clock);
     const method = { type: "jwt", config: authorization.method };
     try {
       // A key server that is down must not prevent the agent from starting.

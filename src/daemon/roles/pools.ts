@@ -11,7 +11,7 @@ import {
   poolFiles,
   type ServerTags,
   startGossip,
-  startingKeys,
+  loadInitialGossipKeys,
   WAN,
   wanGuard,
   wanName,
@@ -51,7 +51,7 @@ async function open(kind: PoolKind, pool: PoolSettings, request: PoolsRequest, w
   const files = dataDir === "" ? undefined : poolFiles(dataDir, kind);
   if (files !== undefined) await platform.files.makeFolder(dirname(files.snapshot), { private: true });
   const keyring = gossip.keyringFile ? files?.keyring : undefined;
-  const keys = await startingKeys(platform.files, { path: keyring, encrypt: gossip.encrypt });
+  const keys = await loadInitialGossipKeys(platform.files, { path: keyring, encrypt: gossip.encrypt });
   const { verifyIncoming, verifyOutgoing } = gossip;
   const guard = kind === "lan" ? lanGuard({ datacenter, name: nodeName, id, pool: () => opened }) : wanGuard();
   let opened: Gossip | undefined;

@@ -2,7 +2,7 @@ import { ConnectionLostError, type Rpc } from "../../cluster/rpc/index.ts";
 import type { Platform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { type Backend, METHODS, type MethodName, type ReadOptions, type RequestOf, type ResponseOf, type Streams } from "../../model/index.ts";
-import { maxWaitMs } from "../../server/index.ts";
+import { MAX_QUERY_WAIT_MS } from "../../server/index.ts";
 import { PAUSE_BETWEEN_ROUNDS_MS } from "./limits.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
 
@@ -122,7 +122,7 @@ export class RemoteBackend implements Backend {
   #withWaitLeft<M extends MethodName>(request: RequestOf<M>, passedMs: number): { readonly request: RequestOf<M>; readonly waitMs: number } {
     const { options } = request as { readonly options?: Partial<ReadOptions> };
     if (options?.minIndex === undefined || options.minIndex === 0 || options.maxWaitMs === undefined) return { request, waitMs: 0 };
-    const wanted = options.maxWaitMs === 0 ? this.#with.defaultWaitMs : Math.min(maxWaitMs, options.maxWaitMs);
+    const wanted = options.maxWaitMs === 0 ? this.#with.defaultWaitMs : Math.min(MAX_QUERY_WAIT_MS, options.maxWaitMs);
     const left = Math.max(1, Math.ceil(wanted - passedMs)); // 0 would stand for the default
     return { request: { ...request, options: { ...options, maxWaitMs: left } }, waitMs: left };
   }

@@ -1,12 +1,12 @@
 import { askKeys, sendThroughPool } from "../../agent/discovery/index.ts";
 import { messageOf } from "../../lib/util/errors.ts";
 import type { KeyringAnswer, RequestOf } from "../../model/index.ts";
-import type { PoolsPort } from "../../server/index.ts";
+import type { GossipPoolService } from "../../server/index.ts";
 import type { Datacenters } from "./datacenters.ts";
 import type { Pools } from "./options.ts";
 
 /** What the pools do for a server's endpoints. */
-export function serverPools(pools: Pools, datacenters: Datacenters, datacenter: string): PoolsPort {
+export function serverPools(pools: Pools, datacenters: Datacenters, datacenter: string): GossipPoolService {
   const own = async (request: KeyringRequest): Promise<readonly KeyringAnswer[]> => {
     const lan = askKeys(pools.lan, { ...request, wan: false, datacenter });
     const wan = request.localOnly || pools.wan === undefined ? [] : [askKeys(pools.wan, { ...request, wan: true, datacenter })];

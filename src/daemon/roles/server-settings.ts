@@ -1,5 +1,5 @@
 import type { Files } from "../../lib/platform/index.ts";
-import { type AccessSettings, deadAfterMs, failedAfterMs, type ServerSettings } from "../../server/index.ts";
+import { type AccessSettings, DEAD_SERVER_TIMEOUT_MS, SERVER_FAILURE_TIMEOUT_MS, type ServerSettings } from "../../server/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { resetFile } from "./access/reset-file.ts";
 import { consulVersion } from "./version.ts";
@@ -20,8 +20,8 @@ export function serverSettings(
     rpcHoldTimeoutMs: config.rpcHoldTimeoutMs,
     autopilot: config.autopilot,
     coordinatePeriodMs: config.gossip.coordinates.flushMs,
-    failedAfterMs,
-    deadAfterMs,
+    failedAfterMs: SERVER_FAILURE_TIMEOUT_MS,
+    deadAfterMs: DEAD_SERVER_TIMEOUT_MS,
     introductions: config.autoConfig.authorization,
     journalValues: config.access.journalValues,
     access: { ...accessSettings(config, files), replicationToken },

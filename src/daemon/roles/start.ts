@@ -6,7 +6,7 @@ import { DataEncryption, forgetPeersFile } from "../../cluster/storage/index.ts"
 import { messageOf } from "../../lib/util/errors.ts";
 import { oneAtATime } from "../../lib/util/one-at-a-time.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import { authMethods } from "../../server/auth-methods/index.ts";
+import { createAuthMethods } from "../../server/auth-methods/index.ts";
 import { createServer, type Server, type ServerSettings, StateHub } from "../../server/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { buildCallerPolicy } from "./access/caller-policy.ts";
@@ -155,7 +155,7 @@ function serve(
     spoolFolder: config.dataDir || tmpdir(),
     expect: config.bootstrapExpect,
     orchestrator,
-    logins: authMethods(platform.clock, platform.web),
+    logins: createAuthMethods(platform.clock, platform.web),
     ...(pools === undefined || far === undefined
       ? {}
       : { members: new PoolAgents(pools, datacenter, platform.clock), datacenters: far, pools: serverPools(pools, far, datacenter) }),

@@ -1,4 +1,4 @@
-import { type AgentWatch, checkReachable, decodeWatches, Watches } from "../../agent/watch/index.ts";
+import { type AgentWatch, checkWatchEndpoint, decodeWatches, Watches } from "../../agent/watch/index.ts";
 import { Client, readBlocking } from "../../api/client/index.ts";
 import type { HttpServer } from "../../api/consul/index.ts";
 import { parseAddress } from "../../lib/platform/index.ts";
@@ -10,7 +10,7 @@ import type { NodeOptions } from "./options.ts";
 /** The watches of a configuration. Throws `config` with Consul's words when one is at fault, or when they could ask nobody. */
 export function watchesOf({ watches, http }: RuntimeConfig): readonly AgentWatch[] {
   const decoded = decodeWatches(watches as readonly JsonObject[]);
-  checkReachable(decoded, http.listen);
+  checkWatchEndpoint(decoded, http.listen);
   return decoded;
 }
 
@@ -22,7 +22,7 @@ export async function startWatches(http: HttpServer, { config, platform }: NodeO
       folder: config.dataDir,
       platform,
       logger: platform.log.logger.named("watch"),
-      askerWith: (token) => {
+      createClient: (token) => {
         const client = new Client({ address, token });
         return { ask: (question, options) => readBlocking(client, question, options), [Symbol.dispose]: () => client[Symbol.dispose]() };
       },

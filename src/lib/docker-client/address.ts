@@ -2,14 +2,17 @@ import { KvorumError } from "../util/errors.ts";
 
 export const DEFAULT_DOCKER_HOST = "unix:///var/run/docker.sock";
 
-/** Where a Docker Engine listens: at a socket of this machine, or at a port. */
+/** The address of a Docker Engine: a Unix socket or a TCP endpoint. */
 export interface EngineAddress {
   readonly url: string;
   readonly socketPath: string | undefined;
 }
 
-/** What `DOCKER_HOST` says: `unix://` and a path, or `tcp://` and an address; empty: the usual socket. Throws `unavailable` for anything else. */
-export function engineOf(dockerHost: string): EngineAddress {
+/**
+ * Parses a `DOCKER_HOST` value (`unix://PATH` or `tcp://ADDRESS`). An empty value selects the
+ * default socket. Throws `unavailable` for anything else.
+ */
+export function parseDockerHost(dockerHost: string): EngineAddress {
   const [, scheme, rest = ""] = /^(unix|tcp|http):\/\/(.+)$/.exec(dockerHost === "" ? DEFAULT_DOCKER_HOST : dockerHost) ?? [];
   if (scheme === undefined) throw new KvorumError("unavailable", `Invalid Docker host "${dockerHost}": it begins with neither unix:// nor tcp://`);
   if (scheme === "unix") return { url: "http://docker", socketPath: rest };
@@ -18,10 +21,12 @@ export function engineOf(dockerHost: string): EngineAddress {
   return { url, socketPath: undefined };
 }
 
-/** Returns the reason why `engineOf` rejects a value, or `undefined` if the value is valid. */
+/**
+ * Returns the reason why `parseDockerHost` rejects a value, or `undefined` if the value is valid.
+ */
 export function validateDockerHost(dockerHost: string): string | undefined {
   try {
-    engineOf(dockerHost);
+    parseDockerHost(dockerHost);
     return undefined;
   } catch (error) {
     if (error instanceof KvorumError) return error.message;

@@ -5,45 +5,48 @@ import { KvorumError } from "../util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../util/json.ts";
 import { parseJson } from "../util/json-parse.ts";
 import type { EngineAddress } from "./address.ts";
-import { faultOf } from "./fault.ts";
+import { parseDockerError } from "./errors.ts";
 import { API_VERSION, CALL_TIMEOUT_MS } from "./limits.ts";
-import { type Body, begin, bodyOf, finish, type Sending, send, unreachable } from "./transport.ts";
+import { type Body, startRequest, readResponseBody, endRequest, type SendOptions, send, createUnreachableError } from "./transport.ts";
 
-export interface EngineCall {
+export interface DockerRequest {
   readonly method: string;
-  /** With its query, without the version. */
+  /** The path with its query string, without the API version prefix. */
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Body;
-  /** For the whole call; of a stream for its head. A minute when not given. */
+  /**
+   * Timeout for the whole request, or for the response headers of a stream. Defaults to one minute.
+   */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal | undefined;
   /** Called when the response headers arrive, with the status code. */
   readonly onResponse?: (status: number) => void;
 }
 
-export interface EngineAnswer {
+export interface DockerResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
 }
 
-/** A connection that the engine has handed over: from now on it carries bytes both ways. */
-export interface Hijacked {
+/** A hijacked connection, which carries raw bytes in both directions. */
+export interface HijackedConnection {
   readonly head: IncomingMessage;
   readonly connection: Duplex;
-  /** What came with the head already. */
+  /** Bytes that arrived together with the response headers. */
   readonly first: Buffer;
 }
 
 /**
- * Asks one Docker Engine. Every call has a deadline, and ends with its signal. Rejects with `unavailable` when the engine cannot be reached, with `timeout` when
- * it does not answer in time, and with an `EngineFault` for what it refuses.
+ * HTTP client for one Docker Engine. Every request has a deadline and can be aborted. Rejects with
+ * `unavailable` if the engine is unreachable, `timeout` if it does not respond in time, and
+ * `DockerApiError` for an error response.
  */
 export class Engine implements Disposable {
   readonly address: EngineAddress;
   readonly #clock: Clock;
-  readonly #kept = new Agent({ keepAlive: true, maxFreeSockets: 8 });
+  readonly #keepAliveAgent = new Agent({ keepAlive: true, maxFreeSockets: 8 });
   #version: Promise<string> | undefined;
   #suspension: KvorumError | undefined;
   /** One cancel function for each request that is waiting for a response. */
@@ -54,9 +57,9 @@ export class Engine implements Disposable {
     this.#clock = clock;
   }
 
-  /** Closes kept connections. Streams go on. */
+  /** Closes keep-alive connections. Open streams continue. */
   [Symbol.dispose](): void {
-    this.#kept.destroy();
+    this.#keepAliveAgent.destroy();
   }
 
   /** Fails pending and future requests with `error` until `resume`. Open streams continue. */
@@ -73,14 +76,14 @@ export class Engine implements Disposable {
 
   /** Checks that the engine responds, and negotiates the API version again. */
   async ping(timeoutMs: number): Promise<void> {
-    const { status, headers, body } = await this.#whole({ method: "GET", path: "/_ping", timeoutMs }, "");
-    if (status >= 400) throw faultOf(status, body);
+    const { status, headers, body } = await this.#sendBuffered({ method: "GET", path: "/_ping", timeoutMs }, "");
+    if (status >= 400) throw parseDockerError(status, body);
     this.#version = Promise.resolve(negotiateVersion(headers));
   }
 
-  /** The API version spoken with this engine: the lower one of its newest and ours. */
+  /** Returns the negotiated API version: the lower of the engine's and this client's. */
   version(): Promise<string> {
-    this.#version ??= this.#whole({ method: "GET", path: "/_ping" }, "").then(
+    this.#version ??= this.#sendBuffered({ method: "GET", path: "/_ping" }, "").then(
       ({ headers }) => negotiateVersion(headers),
       (error: unknown) => {
         this.#version = undefined;
@@ -90,34 +93,37 @@ export class Engine implements Disposable {
     return this.#version;
   }
 
-  /** Gives the answer whatever its status. */
-  async call(call: EngineCall): Promise<EngineAnswer> {
-    return this.#whole(call, `/v${await this.version()}`);
+  /** Sends a request and returns the response, whatever its status. */
+  async call(call: DockerRequest): Promise<DockerResponse> {
+    return this.#sendBuffered(call, `/v${await this.version()}`);
   }
 
-  /** As `call`; a status of 400 and more is an `EngineFault`. */
-  async ask(call: EngineCall): Promise<EngineAnswer> {
-    const answer = await this.call(call);
-    if (answer.status >= 400) throw faultOf(answer.status, answer.body);
-    return answer;
+  /** Sends a request and throws `DockerApiError` if the status is 400 or higher. */
+  async request(call: DockerRequest): Promise<DockerResponse> {
+    const response = await this.call(call);
+    if (response.status >= 400) throw parseDockerError(response.status, response.body);
+    return response;
   }
 
-  /** As `ask`, for an answer that is an object. */
-  async object(call: EngineCall): Promise<JsonObject> {
-    const value = parseJson((await this.ask(call)).body.toString("utf8"));
-    if (!isJsonObject(value)) throw new KvorumError("internal", `The engine's answer to ${call.method} ${call.path} is not an object`);
+  /** Sends a request and parses the response as a JSON object. */
+  async object(call: DockerRequest): Promise<JsonObject> {
+    const value = parseJson((await this.request(call)).body.toString("utf8"));
+    if (!isJsonObject(value)) throw new KvorumError("internal", `The engine's response to ${call.method} ${call.path} is not an object`);
     return value;
   }
 
-  /** As `ask`, for an answer that is a list. */
-  async list(call: EngineCall): Promise<readonly JsonValue[]> {
-    const value = parseJson((await this.ask(call)).body.toString("utf8"));
-    if (value !== null && !isJsonArray(value)) throw new KvorumError("internal", `The engine's answer to ${call.method} ${call.path} is not a list`);
+  /** Sends a request and parses the response as a JSON array. */
+  async list(call: DockerRequest): Promise<readonly JsonValue[]> {
+    const value = parseJson((await this.request(call)).body.toString("utf8"));
+    if (value !== null && !isJsonArray(value)) throw new KvorumError("internal", `The engine's response to ${call.method} ${call.path} is not a list`);
     return value ?? [];
   }
 
-  /** Resolves with the head; the reader reads the body to its end or destroys it. The call's signal ends it at any time. */
-  async stream(call: EngineCall): Promise<IncomingMessage> {
+  /**
+   * Resolves when the response headers arrive. The caller must consume or destroy the body. The
+   * request's signal aborts the stream at any time.
+   */
+  async stream(call: DockerRequest): Promise<IncomingMessage> {
     const prefix = `/v${await this.version()}`;
     const controller = new AbortController();
     const end = (): void => controller.abort();
@@ -126,9 +132,9 @@ export class Engine implements Disposable {
     try {
       return await this.#withDeadline(call, undefined, async (signal) => {
         signal.addEventListener("abort", end, { once: true });
-        const message = await send(this.address, { ...sendingOf(call, prefix), agent: false, signal: controller.signal });
+        const message = await send(this.address, { ...toSendOptions(call, prefix), agent: false, signal: controller.signal });
         message.once("close", () => call.signal?.removeEventListener("abort", end));
-        if ((message.statusCode ?? 0) >= 400) throw faultOf(message.statusCode ?? 0, await bodyOf(message));
+        if ((message.statusCode ?? 0) >= 400) throw parseDockerError(message.statusCode ?? 0, await readResponseBody(message));
         return message;
       });
     } catch (error) {
@@ -137,22 +143,22 @@ export class Engine implements Disposable {
     }
   }
 
-  /** For `attach` and `exec`: the engine gives the connection away. */
-  async hijack(call: EngineCall): Promise<Hijacked> {
-    const { headers, ...rest } = sendingOf(call, `/v${await this.version()}`);
+  /** Upgrades the connection to a raw stream, for `attach` and `exec`. */
+  async hijack(call: DockerRequest): Promise<HijackedConnection> {
+    const { headers, ...rest } = toSendOptions(call, `/v${await this.version()}`);
     return this.#withDeadline(call, call.signal, (signal) => {
-      return new Promise<Hijacked>((resolve, reject) => {
-        const sent = begin(this.address, { ...rest, headers: { ...headers, Connection: "Upgrade", Upgrade: "tcp" }, agent: false, signal });
-        sent.on("error", (error) => reject(unreachable(this.address, error)));
+      return new Promise<HijackedConnection>((resolve, reject) => {
+        const sent = startRequest(this.address, { ...rest, headers: { ...headers, Connection: "Upgrade", Upgrade: "tcp" }, agent: false, signal });
+        sent.on("error", (error) => reject(createUnreachableError(this.address, error)));
         sent.on("upgrade", (head, connection, first) => resolve({ head, connection, first }));
-        sent.on("response", (message) => void bodyOf(message).then((body) => reject(faultOf(message.statusCode ?? 0, body)), reject));
-        finish(sent, call.body);
+        sent.on("response", (message) => void readResponseBody(message).then((body) => reject(parseDockerError(message.statusCode ?? 0, body)), reject));
+        endRequest(sent, call.body);
       });
     });
   }
 
   /** Runs a request with a signal that aborts on timeout, on `suspend`, or with `parent`. */
-  async #withDeadline<T>(call: EngineCall, parent: AbortSignal | undefined, run: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  async #withDeadline<T>(call: DockerRequest, parent: AbortSignal | undefined, run: (signal: AbortSignal) => Promise<T>): Promise<T> {
     if (this.#suspension !== undefined) throw this.#suspension;
     const { method, path, timeoutMs = CALL_TIMEOUT_MS } = call;
     using deadline = new Deadline(this.#clock, timeoutMs, parent);
@@ -172,20 +178,20 @@ export class Engine implements Disposable {
     }
   }
 
-  async #whole(call: EngineCall, prefix: string): Promise<EngineAnswer> {
+  async #sendBuffered(call: DockerRequest, prefix: string): Promise<DockerResponse> {
     return this.#withDeadline(call, call.signal, async (signal) => {
-      const message = await send(this.address, { ...sendingOf(call, prefix), agent: this.#kept, signal });
+      const message = await send(this.address, { ...toSendOptions(call, prefix), agent: this.#keepAliveAgent, signal });
       const status = message.statusCode ?? 0;
       call.onResponse?.(status);
-      const body = await bodyOf(message).catch((error: unknown) => {
-        throw error instanceof KvorumError ? error : unreachable(this.address, error);
+      const body = await readResponseBody(message).catch((error: unknown) => {
+        throw error instanceof KvorumError ? error : createUnreachableError(this.address, error);
       });
       return { status, headers: message.headers, body };
     });
   }
 }
 
-function sendingOf({ method, path, headers, body }: EngineCall, prefix: string): Omit<Sending, "agent" | "signal"> & { readonly signal: undefined } {
+function toSendOptions({ method, path, headers, body }: DockerRequest, prefix: string): Omit<SendOptions, "agent" | "signal"> & { readonly signal: undefined } {
   return { method, path: prefix + path, headers: headers ?? {}, body, signal: undefined };
 }
 

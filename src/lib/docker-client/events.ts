@@ -10,7 +10,7 @@ export interface EngineEvent {
   /** Such as `die`, or `health_status: healthy`. */
   readonly action: string;
   readonly id: string;
-  /** Labels of the object among others; `exitCode` of a container that died. */
+  /** Includes the object's labels, and `exitCode` for a container that exited. */
   readonly attributes: Readonly<Record<string, string>>;
   /** Nanoseconds since 1970. */
   readonly at: bigint;
@@ -18,64 +18,70 @@ export interface EngineEvent {
 
 export interface EventsOptions {
   readonly clock: Clock;
-  /** As `GET /events` takes them. */
+  /** Filters in the format of `GET /events`. */
   readonly filters: Readonly<Record<string, readonly string[]>>;
   readonly signal: AbortSignal;
   onEvent(event: EngineEvent): void;
-  /** The engine is heard (again). What happened meanwhile may be lost: it keeps 256 events. Compare all that matters now. */
+  /**
+   * Called on every connect and reconnect. The engine buffers only 256 events, so some may have
+   * been lost and the caller must resynchronize.
+   */
   onConnected(): void;
-  /** The engine is not heard any more; it is tried again until the signal is given. */
+  /** Called when the connection is lost. Reconnection is retried until the signal aborts. */
   onLost(error: unknown): void;
 }
 
-/** Hears the engine's events until the signal is given: begins again where it stopped, and gives none twice. */
+/**
+ * Streams engine events until the signal aborts. Resumes after a disconnect without delivering
+ * duplicates.
+ */
 export async function followEvents(engine: Engine, options: EventsOptions): Promise<void> {
   const { clock, signal } = options;
   const sources = new EventPosition();
   for (let waitMs = EVENTS_RETRY_MIN_MS; !signal.aborted; waitMs = Math.min(2 * waitMs, EVENTS_RETRY_MAX_MS)) {
-    let heard = false;
-    const error = await hear(engine, options, {
+    let connected = false;
+    const error = await readEventStream(engine, options, {
       sources,
       onOpen: () => {
-        heard = true;
+        connected = true;
         options.onConnected();
       },
-    }).catch((fault: unknown) => fault);
+    }).catch((cause: unknown) => cause);
     if (signal.aborted) return;
-    if (heard) waitMs = EVENTS_RETRY_MIN_MS;
+    if (connected) waitMs = EVENTS_RETRY_MIN_MS;
     options.onLost(error);
     await pause(clock, waitMs, signal);
   }
 }
 
-interface Hearing {
+interface EventStreamState {
   readonly sources: EventPosition;
   readonly onOpen: () => void;
 }
 
-/** One connection, to its end. */
-async function hear(engine: Engine, { clock, filters, signal, onEvent }: EventsOptions, { sources, onOpen }: Hearing): Promise<void> {
+/** Reads events from one connection until it closes. */
+async function readEventStream(engine: Engine, { clock, filters, signal, onEvent }: EventsOptions, { sources, onOpen }: EventStreamState): Promise<void> {
   const query = new URLSearchParams({ filters: JSON.stringify(filters), ...sources.since() });
   const stream = await engine.stream({ method: "GET", path: `/events?${query}`, signal });
   let timer: Disposable | undefined;
-  const listen = (): void => {
+  const resetIdleTimer = (): void => {
     timer?.[Symbol.dispose]();
     timer = clock.after(EVENTS_SILENCE_MS, () => {
-      engine.call({ method: "GET", path: "/_ping", timeoutMs: EVENTS_SILENCE_MS, signal }).then(listen, (error: Error) => stream.destroy(error));
+      engine.call({ method: "GET", path: "/_ping", timeoutMs: EVENTS_SILENCE_MS, signal }).then(resetIdleTimer, (error: Error) => stream.destroy(error));
     });
   };
   try {
     onOpen();
-    listen();
+    resetIdleTimer();
     let rest = "";
     stream.setEncoding("utf8");
-    for await (const piece of stream as AsyncIterable<string>) {
-      listen();
-      const lines = (rest + piece).split("\n");
+    for await (const chunk of stream as AsyncIterable<string>) {
+      resetIdleTimer();
+      const lines = (rest + chunk).split("\n");
       rest = lines.pop() ?? "";
       if (rest.length > EVENT_MAX_BYTES) throw new Error(`The engine sent an event of more than ${EVENT_MAX_BYTES} bytes`);
       for (const line of lines) {
-        const event = line.trim() === "" ? undefined : eventOf(parseJson(line));
+        const event = line.trim() === "" ? undefined : parseEvent(parseJson(line));
         if (event !== undefined && sources.isNew(event)) onEvent(event);
       }
     }
@@ -85,7 +91,10 @@ async function hear(engine: Engine, { clock, filters, signal, onEvent }: EventsO
   }
 }
 
-/** Where the stream stopped. `since` is inclusive, so the last moment's events come again. */
+/**
+ * The resume position in the event stream. `since` is inclusive, so events with the last timestamp
+ * are sent again and must be deduplicated.
+ */
 class EventPosition {
   #at = 0n;
   readonly #last = new Set<string>();
@@ -106,7 +115,7 @@ class EventPosition {
   }
 }
 
-function eventOf(value: JsonValue): EngineEvent | undefined {
+function parseEvent(value: JsonValue): EngineEvent | undefined {
   if (!isJsonObject(value)) return undefined;
   const { Type: type, Action: action, Actor: actor, timeNano } = value;
   if (typeof type !== "string" || typeof action !== "string" || !isJsonObject(actor)) return undefined;

@@ -1,40 +1,43 @@
 import { KvorumError } from "../util/errors.ts";
 import { FRAME_MAX_BYTES } from "./limits.ts";
 
-const HEAD_BYTES = 8;
+const HEADER_BYTES = 8;
 
-/** Docker's stream without a terminal: frames of a byte that names the stream, three of nothing, four of length. */
-export function unframed(stream: Buffer): Buffer {
+/**
+ * Concatenates the payloads of a multiplexed (non-TTY) Docker stream. Each frame header has one
+ * byte for the stream type, three bytes of padding and a four-byte length.
+ */
+export function stripFrameHeaders(stream: Buffer): Buffer {
   const parts: Buffer[] = [];
-  for (let at = 0; at + HEAD_BYTES <= stream.length; ) {
+  for (let at = 0; at + HEADER_BYTES <= stream.length; ) {
     const length = stream.readUInt32BE(at + 4);
-    parts.push(stream.subarray(at + HEAD_BYTES, at + HEAD_BYTES + length));
-    at += HEAD_BYTES + length;
+    parts.push(stream.subarray(at + HEADER_BYTES, at + HEADER_BYTES + length));
+    at += HEADER_BYTES + length;
   }
   return Buffer.concat(parts);
 }
 
 export interface Frame {
-  /** 0: input, 1: output, 2: errors, 3: a fault of the engine. */
+  /** 0 for stdin, 1 for stdout, 2 for stderr, 3 for an engine error. */
   readonly stream: number;
   readonly payload: Buffer;
 }
 
-/** Finds the frames in a stream that comes in pieces, wherever it is cut. */
+/** Incrementally parses frames from chunks with arbitrary boundaries. */
 export class FrameReader {
   #rest: Buffer = Buffer.alloc(0);
 
-  /** The frames that are whole with this piece. Throws `internal` for a frame longer than any that an engine writes. */
-  take(piece: Buffer): readonly Frame[] {
-    this.#rest = this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]);
+  /** Returns the frames that this chunk completes. Throws `internal` for an oversized frame. */
+  take(chunk: Buffer): readonly Frame[] {
+    this.#rest = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
     const frames: Frame[] = [];
     let at = 0;
-    while (at + HEAD_BYTES <= this.#rest.length) {
+    while (at + HEADER_BYTES <= this.#rest.length) {
       const length = this.#rest.readUInt32BE(at + 4);
       if (length > FRAME_MAX_BYTES) throw new KvorumError("internal", `The engine sent a frame of ${length} bytes`);
-      const end = at + HEAD_BYTES + length;
+      const end = at + HEADER_BYTES + length;
       if (end > this.#rest.length) break;
-      frames.push({ stream: this.#rest.readUInt8(at), payload: this.#rest.subarray(at + HEAD_BYTES, end) });
+      frames.push({ stream: this.#rest.readUInt8(at), payload: this.#rest.subarray(at + HEADER_BYTES, end) });
       at = end;
     }
     this.#rest = this.#rest.subarray(at);
@@ -42,9 +45,9 @@ export class FrameReader {
   }
 }
 
-/** One frame, as an engine writes it. */
-export function framed(stream: number, payload: Uint8Array): Buffer {
-  const head = Buffer.alloc(HEAD_BYTES);
+/** Encodes one frame in the engine's format. */
+export function encodeDockerFrame(stream: number, payload: Uint8Array): Buffer {
+  const head = Buffer.alloc(HEADER_BYTES);
   head.writeUInt8(stream, 0);
   head.writeUInt32BE(payload.length, 4);
   return Buffer.concat([head, payload]);

@@ -1,5 +1,5 @@
-export { DEFAULT_DOCKER_HOST, type EngineAddress, engineOf, validateDockerHost } from "./address.ts";
-export { Engine, type EngineAnswer, type EngineCall, type Hijacked } from "./engine.ts";
+export { DEFAULT_DOCKER_HOST, type EngineAddress, parseDockerHost, validateDockerHost } from "./address.ts";
+export { Engine, type DockerResponse, type DockerRequest, type HijackedConnection } from "./engine.ts";
 export { type EngineEvent, type EventsOptions, followEvents } from "./events.ts";
-export { EngineFault } from "./fault.ts";
-export { type Frame, FrameReader, framed, unframed } from "./frames.ts";
+export { DockerApiError } from "./errors.ts";
+export { type Frame, FrameReader, encodeDockerFrame, stripFrameHeaders } from "./frames.ts";

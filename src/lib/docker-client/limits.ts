@@ -1,15 +1,23 @@
-/** An ordinary call: the engine answers in milliseconds; ten times as long as a loaded machine has been seen to take. */
+/**
+ * Default request timeout. The engine usually responds in milliseconds; this is ten times the worst
+ * latency observed under load.
+ */
 export const CALL_TIMEOUT_MS = 60_000;
-/** The largest answer that is read whole: `inspect` of ten thousand containers has some megabytes. */
-export const ANSWER_MAX_BYTES = 64 * 1024 * 1024;
-/** The engine cuts lines of logs at 16 KiB and copies streams in pieces of 32 KiB; a longer frame is something else. */
+/** Maximum size of a buffered response. Inspecting 10,000 containers returns a few megabytes. */
+export const RESPONSE_MAX_BYTES = 64 * 1024 * 1024;
+/**
+ * Maximum frame size. The engine splits log lines at 16 KiB and copies streams in 32 KiB chunks, so
+ * a much larger frame is invalid.
+ */
 export const FRAME_MAX_BYTES = 16 * 1024 * 1024;
-/** One event of the engine is some hundred bytes, with all labels of a container some kilobytes. */
+/**
+ * Maximum event size. An event is a few hundred bytes, or a few kilobytes with container labels.
+ */
 export const EVENT_MAX_BYTES = 4 * 1024 * 1024;
 /** The newest version of the Engine API that this client was written for. */
 export const API_VERSION = "1.44";
-/** Without an event for so long the engine is asked whether it is still there: a dead peer of a TCP connection says nothing. */
+/** Idle time on the event stream after which the engine is pinged, to detect a dead TCP peer. */
 export const EVENTS_SILENCE_MS = 30_000;
-/** How soon a broken stream of events is opened again, doubling up to the second figure. */
+/** Initial delay before reopening the event stream. Doubles up to `EVENTS_RETRY_MAX_MS`. */
 export const EVENTS_RETRY_MIN_MS = 50;
 export const EVENTS_RETRY_MAX_MS = 2_000;

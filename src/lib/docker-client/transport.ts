@@ -5,65 +5,66 @@ import { collectBytes } from "../util/byte-collector.ts";
 import { KvorumError, messageOf } from "../util/errors.ts";
 import { type JsonObject, writeJson } from "../util/json.ts";
 import type { EngineAddress } from "./address.ts";
-import { ANSWER_MAX_BYTES } from "./limits.ts";
+import { RESPONSE_MAX_BYTES } from "./limits.ts";
 
-/** An object is sent as JSON, bytes as they are. */
+/** A request body. Objects are encoded as JSON; bytes are sent unchanged. */
 export type Body = JsonObject | Uint8Array | AsyncIterable<Uint8Array>;
 
-export interface Sending {
+export interface SendOptions {
   readonly method: string;
-  /** With version and query. */
+  /** Includes the API version prefix and the query string. */
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Body | undefined;
   readonly signal: AbortSignal | undefined;
-  /** `false`: a connection of its own. */
+  /** `false` opens a dedicated connection. */
   readonly agent: Agent | false;
 }
 
-/** Sends a request and resolves with the head of the answer. Rejects with `unavailable`. */
-export function send(to: EngineAddress, sending: Sending): Promise<IncomingMessage> {
+/** Sends a request and resolves when the response headers arrive. Rejects with `unavailable`. */
+export function send(to: EngineAddress, options: SendOptions): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    const sent = begin(to, sending);
+    const sent = startRequest(to, options);
     sent.on("response", resolve);
     sent.on("error", (error) => {
-      // The engine may close a kept connection in the moment in which it is used again: nothing was done then.
-      const stale = sent.reusedSocket && "code" in error && error.code === "ECONNRESET" && !isStream(sending.body);
-      if (stale) send(to, { ...sending, agent: false }).then(resolve, reject);
-      else reject(unreachable(to, error));
+      // The engine may close a keep-alive connection just as it is reused. The request was not
+      // processed, so it is safe to retry.
+      const stale = sent.reusedSocket && "code" in error && error.code === "ECONNRESET" && !isStream(options.body);
+      if (stale) send(to, { ...options, agent: false }).then(resolve, reject);
+      else reject(createUnreachableError(to, error));
     });
-    finish(sent, sending.body);
+    endRequest(sent, options.body);
   });
 }
 
-/** The request with its headers; `finish` sends the body. */
-export function begin({ socketPath, url }: EngineAddress, { method, path, headers, body, signal, agent }: Sending): ClientRequest {
+/** Creates the request with its headers. `endRequest` sends the body. */
+export function startRequest({ socketPath, url }: EngineAddress, { method, path, headers, body, signal, agent }: SendOptions): ClientRequest {
   const { hostname, port } = new URL(url);
-  const place = socketPath === undefined ? { host: hostname.replace(/^\[|\]$/g, ""), port: port || "80" } : { socketPath };
-  return request({ method, path, agent, ...place, headers: { ...bodyHeaders(body), ...headers }, ...(signal === undefined ? {} : { signal }) });
+  const target = socketPath === undefined ? { host: hostname.replace(/^\[|\]$/g, ""), port: port || "80" } : { socketPath };
+  return request({ method, path, agent, ...target, headers: { ...bodyHeaders(body), ...headers }, ...(signal === undefined ? {} : { signal }) });
 }
 
-export function finish(sent: ClientRequest, body: Body | undefined): void {
+export function endRequest(sent: ClientRequest, body: Body | undefined): void {
   if (isStream(body)) pipeline(body, sent).catch((error: unknown) => sent.destroy(error instanceof Error ? error : new Error(String(error))));
-  else sent.end(body === undefined ? undefined : bytesOf(body));
+  else sent.end(body === undefined ? undefined : encodeBody(body));
 }
 
-/** Reads an answer to its end. Rejects with `too-large`. */
-export async function bodyOf(message: IncomingMessage): Promise<Buffer> {
-  return collectBytes(message, ANSWER_MAX_BYTES, () => new KvorumError("too-large", `The engine's answer is longer than ${ANSWER_MAX_BYTES} bytes`));
+/** Reads the whole response body. Rejects with `too-large` if it exceeds the limit. */
+export async function readResponseBody(message: IncomingMessage): Promise<Buffer> {
+  return collectBytes(message, RESPONSE_MAX_BYTES, () => new KvorumError("too-large", `The engine's response is longer than ${RESPONSE_MAX_BYTES} bytes`));
 }
 
-export function unreachable(to: EngineAddress, error: unknown): KvorumError {
+export function createUnreachableError(to: EngineAddress, error: unknown): KvorumError {
   return new KvorumError("unavailable", `Cannot reach the Docker Engine at ${to.socketPath ?? to.url}: ${messageOf(error)}`, { cause: error });
 }
 
 function bodyHeaders(body: Body | undefined): Readonly<Record<string, string>> {
   if (body === undefined || isStream(body)) return {};
-  const length = { "Content-Length": String(bytesOf(body).length) };
+  const length = { "Content-Length": String(encodeBody(body).length) };
   return body instanceof Uint8Array ? length : { "Content-Type": "application/json", ...length };
 }
 
-function bytesOf(body: JsonObject | Uint8Array): Uint8Array {
+function encodeBody(body: JsonObject | Uint8Array): Uint8Array {
   return body instanceof Uint8Array ? body : Buffer.from(writeJson(body));
 }
 

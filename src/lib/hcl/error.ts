@@ -1,6 +1,6 @@
 import { KvorumError } from "../util/errors.ts";
 
-/** A text that is no HCL; the message begins with line and column, as Consul's does. */
+/** An HCL syntax error. As in Consul, the message starts with the line and column. */
 export class HclError extends KvorumError {
   override readonly name = "HclError";
   constructor(at: { readonly line: number; readonly column: number }, what: string) {

@@ -4,7 +4,7 @@ export type TokenKind = "identifier" | "string" | "heredoc" | "number" | "bool" 
 
 export interface Token {
   readonly kind: TokenKind;
-  /** The value of strings and heredocs, the text of everything else. */
+  /** The decoded value for strings and heredocs, otherwise the source text. */
   readonly text: string;
   readonly raw: string;
   readonly line: number;
@@ -16,8 +16,8 @@ const NUMBER = /-?(?:0x[0-9a-fA-F]+|\d+(?:\.\d+)?(?:[eE][+-]?\d+)?)/y;
 const HEREDOC = /<<(-?)([\p{L}_][\p{L}\p{N}_]*)\r?\n/uy;
 const ESCAPES: Readonly<Record<string, string>> = { n: "\n", t: "\t", r: "\r", a: "\x07", b: "\b", f: "\f", v: "\v", '"': '"', "\\": "\\" };
 
-/** Cuts a text of HCL version 1 into tokens; comments (`#`, `//`, slash-star) are left out. Source: the HCL 1 specification. */
-export function tokens(text: string): Token[] {
+/** Tokenizes HCL version 1, skipping `#`, `//` and block comments. */
+export function tokenizeHcl(text: string): Token[] {
   const lexer = new Lexer(text.startsWith("\ufeff") ? text.slice(1) : text);
   const out: Token[] = [];
   for (;;) {
@@ -38,14 +38,14 @@ class Lexer {
   }
 
   next(): Token {
-    this.#skipBlank();
-    const place = { line: this.#line, column: this.#at - this.#lineStart + 1 };
+    this.#skipWhitespace();
+    const position = { line: this.#line, column: this.#at - this.#lineStart + 1 };
     const start = this.#at;
-    const make = (kind: TokenKind, text: string): Token => ({ kind, text, raw: this.#text.slice(start, this.#at), ...place });
+    const make = (kind: TokenKind, text: string): Token => ({ kind, text, raw: this.#text.slice(start, this.#at), ...position });
     const first = this.#text[this.#at];
     if (first === undefined) return make("end", "");
-    if (first === '"') return make("string", this.#string(place));
-    if (first === "<") return make("heredoc", this.#heredoc(place));
+    if (first === '"') return make("string", this.#string(position));
+    if (first === "<") return make("heredoc", this.#heredoc(position));
     if ("{}[]=,:".includes(first)) {
       this.#at += 1;
       return make(first as TokenKind, first);
@@ -53,7 +53,7 @@ class Lexer {
     const number = this.#match(NUMBER);
     if (number !== undefined) return make("number", number[0]);
     const name = this.#match(IDENTIFIER);
-    if (name === undefined) throw new HclError(place, `illegal character ${JSON.stringify(first)}`);
+    if (name === undefined) throw new HclError(position, `illegal character ${JSON.stringify(first)}`);
     return make(name[0] === "true" || name[0] === "false" ? "bool" : "identifier", name[0]);
   }
 
@@ -75,10 +75,10 @@ class Lexer {
     }
   }
 
-  #skipBlank(): void {
+  #skipWhitespace(): void {
     for (;;) {
-      const blank = this.#match(/[ \t\r\n]+|(?:#|\/\/)[^\n]*/y);
-      if (blank !== undefined) continue;
+      const whitespace = this.#match(/[ \t\r\n]+|(?:#|\/\/)[^\n]*/y);
+      if (whitespace !== undefined) continue;
       if (!this.#text.startsWith("/*", this.#at)) return;
       const end = this.#text.indexOf("*/", this.#at + 2);
       if (end < 0) throw new HclError({ line: this.#line, column: this.#at - this.#lineStart + 1 }, "comment not terminated");
@@ -86,14 +86,14 @@ class Lexer {
     }
   }
 
-  /** A quoted string. A `${…}` inside is kept as it is, quotes and all: templates are for others to read. */
-  #string(place: { readonly line: number; readonly column: number }): string {
+  /** Reads a quoted string. Preserves `${…}` interpolations verbatim, including nested quotes. */
+  #string(position: { readonly line: number; readonly column: number }): string {
     this.#at += 1;
     let out = "";
     let braces = 0;
     for (;;) {
       const char = this.#text[this.#at];
-      if (char === undefined || (char === "\n" && braces === 0)) throw new HclError(place, "literal not terminated");
+      if (char === undefined || (char === "\n" && braces === 0)) throw new HclError(position, "literal not terminated");
       this.#advance(1);
       if (char === '"' && braces === 0) return out;
       if (char === "$" && braces === 0 && this.#text[this.#at] === "{") {
@@ -103,11 +103,11 @@ class Lexer {
         continue;
       }
       if (braces > 0) braces += char === "{" ? 1 : char === "}" ? -1 : 0;
-      out += char === "\\" && braces === 0 ? this.#escape(place) : char;
+      out += char === "\\" && braces === 0 ? this.#escape(position) : char;
     }
   }
 
-  #escape(place: { readonly line: number; readonly column: number }): string {
+  #escape(position: { readonly line: number; readonly column: number }): string {
     const name = this.#text[this.#at] ?? "";
     const simple = ESCAPES[name];
     if (simple !== undefined) {
@@ -115,19 +115,21 @@ class Lexer {
       return simple;
     }
     const code = this.#match(/u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|x([0-9a-fA-F]{2})|([0-7]{3})/y);
-    if (code === undefined) throw new HclError(place, "illegal char escape");
+    if (code === undefined) throw new HclError(position, "illegal char escape");
     const point = code[4] === undefined ? Number.parseInt(code[1] ?? code[2] ?? code[3] ?? "", 16) : Number.parseInt(code[4], 8);
-    if (point > 0x10ffff) throw new HclError(place, "illegal char escape");
+    if (point > 0x10ffff) throw new HclError(position, "illegal char escape");
     return String.fromCodePoint(point);
   }
 
-  /** `<<WORD` up to a line that is WORD; `<<-WORD` also takes the common indentation away. */
-  #heredoc(place: { readonly line: number; readonly column: number }): string {
+  /**
+   * Reads a `<<WORD` heredoc up to a line with only WORD. `<<-WORD` also strips common indentation.
+   */
+  #heredoc(position: { readonly line: number; readonly column: number }): string {
     const head = this.#match(HEREDOC);
-    if (head === undefined) throw new HclError(place, "heredoc expected after <<");
+    if (head === undefined) throw new HclError(position, "heredoc expected after <<");
     const lines: string[] = [];
     for (;;) {
-      if (this.#at >= this.#text.length) throw new HclError(place, "heredoc not terminated");
+      if (this.#at >= this.#text.length) throw new HclError(position, "heredoc not terminated");
       const line = this.#match(/([^\n]*)(?:\n|$)/y)?.[1] ?? "";
       if (line.trim() === head[2]) break;
       lines.push(line);

@@ -1,2 +1,5 @@
-/** Blocks and lists may stand in each other so deep: far more than any configuration has, and far less than the stack takes. */
+/**
+ * Maximum nesting of blocks and lists. Far above real configurations and well within the stack
+ * limit.
+ */
 export const MAX_HCL_DEPTH = 100;

@@ -1,17 +1,18 @@
 import type { JsonValue } from "../util/json.ts";
 import { HclError } from "./error.ts";
-import { type Token, tokens } from "./lexer.ts";
+import { type Token, tokenizeHcl } from "./lexer.ts";
 import { MAX_HCL_DEPTH } from "./limits.ts";
 
 type Tree = { [key: string]: JsonValue };
 
 /**
- * Reads HCL version 1 (what Consul 1.8 takes; JSON is a part of it) into a tree of plain values. Every object, whether block
- * or value, comes as a list of objects, since a block may stand several times; `service "web" {…}` is an object in an
- * object. Of settings written twice the last one counts. Throws `HclError` with line and column.
+ * Parses HCL version 1 (as accepted by Consul 1.8, including JSON) into plain values. Every block
+ * or object value becomes a list of objects, because blocks can repeat. Labels, as in `service
+ * "web" {…}`, become nested objects. For duplicate attributes, the last wins. Throws `HclError`
+ * with the line and column.
  */
 export function parseHcl(text: string): JsonValue {
-  const parser = new Parser(tokens(text));
+  const parser = new Parser(tokenizeHcl(text));
   return parser.file();
 }
 
@@ -89,7 +90,7 @@ class Parser {
     if (token.kind === "string" || token.kind === "heredoc") return token.text;
     if (token.kind === "number") return Number(token.text.startsWith("-0x") ? -Number(token.text.slice(1)) : token.text);
     if (token.kind === "bool") return token.text === "true";
-    throw new HclError(token, `Unknown token: ${token.line}:${token.column} ${nameOf(token)} ${token.raw}`);
+    throw new HclError(token, `Unknown token: ${token.line}:${token.column} ${getTokenName(token)} ${token.raw}`);
   }
 
   #object(depth: number): JsonValue {
@@ -109,7 +110,7 @@ class Parser {
       out.push(...asItems(this.#value(depth + 1)));
       const token = this.#peek();
       if (token.kind === ",") this.#take();
-      else if (token.kind !== "]") throw new HclError(token, `error parsing list, expected comma or list end, got: ${nameOf(token)}`);
+      else if (token.kind !== "]") throw new HclError(token, `error parsing list, expected comma or list end, got: ${getTokenName(token)}`);
     }
     this.#take();
     return out;
@@ -117,11 +118,11 @@ class Parser {
 
   #expectEnd(): void {
     const token = this.#peek();
-    if (token.kind !== "end") throw new HclError(token, `expected the end of the file, got: ${nameOf(token)}`);
+    if (token.kind !== "end") throw new HclError(token, `expected the end of the file, got: ${getTokenName(token)}`);
   }
 }
 
-/** An object inside a list is itself, not a list of one. */
+/** Unwraps an object inside a list from its single-element list. */
 function asItems(value: JsonValue): readonly JsonValue[] {
   return Array.isArray(value) && value.length === 1 && typeof value[0] === "object" && !Array.isArray(value[0]) ? value : [value];
 }
@@ -136,7 +137,7 @@ function isBlocks(value: JsonValue | undefined): value is readonly JsonValue[] {
   return Array.isArray(value) && value.length > 0 && value.every((item) => typeof item === "object" && item !== null && !Array.isArray(item));
 }
 
-function nameOf(token: Token): string {
+function getTokenName(token: Token): string {
   const names: Partial<Record<Token["kind"], string>> = {
     identifier: "IDENT",
     string: "STRING",

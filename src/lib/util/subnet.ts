@@ -1,6 +1,6 @@
 import { ipBytes, ipNumber, ipOfNumber } from "./ip.ts";
 
-/** A range of IP addresses whose first bits are the same. */
+/** An IP range in CIDR form. */
 export interface Subnet {
   readonly version: 4 | 6;
   readonly first: bigint;
@@ -11,7 +11,7 @@ export interface Subnet {
 const BITS = { 4: 32, 6: 128 } as const;
 const IPV4_MAPPED_PREFIX = 0xffffn << 32n;
 
-/** Reads `10.0.0.0/8`; bits behind the prefix are dropped. An address alone is a range of one. `undefined`: neither. */
+/** Parses a CIDR or a bare address and clears the host bits. Returns `undefined` if invalid. */
 export function parseSubnet(text: string): Subnet | undefined {
   const [ip = "", length, more] = text.trim().split("/");
   const version = ip.includes(":") ? 6 : 4;
@@ -64,7 +64,7 @@ function normalizeAddress(address: string): string | undefined {
   return /[^\da-f.:]|(?:^|:)0\d+\.|\.0\d/i.test(plain) ? undefined : plain;
 }
 
-/** How many addresses it has. */
+/** Returns the number of addresses in a subnet. */
 export function sizeOf({ version, bits }: Subnet): bigint {
   return 1n << BigInt(BITS[version] - bits);
 }
@@ -77,12 +77,12 @@ export function overlap(a: Subnet, b: Subnet): boolean {
   return contains(a, b) || contains(b, a);
 }
 
-/** `10.0.0.0/8`. */
+/** Formats a subnet in CIDR notation. */
 export function subnetText(subnet: Subnet): string {
   return `${addressText(subnet, 0n)}/${subnet.bits}`;
 }
 
-/** The address at a place in the range, without a prefix length. */
+/** Formats the address at an offset in the subnet, without a prefix length. */
 export function addressText({ version, first }: Subnet, at: bigint): string {
   return ipOfNumber(first + at, version);
 }

@@ -1,10 +1,10 @@
-import { type Authorizer, type AuthorizerOptions, authorizerOf } from "./authorizer.ts";
+import { type Authorizer, type AuthorizerOptions, createAuthorizer } from "./authorizer.ts";
 import { nodeIdentityRules, serviceIdentityRules } from "./identities.ts";
 import { parseRules } from "./rules.ts";
 
-/** What somebody was granted: rules as texts, and names of services and nodes that it stands for. */
-export interface Granted {
-  /** The id of the token, which is no secret. */
+/** A token's permissions: policy rules as text, plus its service and node identities. */
+export interface AclGrants {
+  /** The token's public ID. */
   readonly accessorId: string;
   readonly isManagement: boolean;
   readonly rules: readonly string[];
@@ -12,12 +12,12 @@ export interface Granted {
   readonly nodes: readonly string[];
 }
 
-export function authorizerFor(
-  { accessorId, isManagement, rules, services, nodes }: Granted,
+export function createAuthorizerFromGrants(
+  { accessorId, isManagement, rules, services, nodes }: AclGrants,
   defaultAccess: "allow" | "deny",
   { needsHost = false }: Pick<AuthorizerOptions, "needsHost"> = {},
 ): Authorizer {
-  if (isManagement) return authorizerOf([], "allow", { accessorId });
+  if (isManagement) return createAuthorizer([], "allow", { accessorId });
   const policies = [...rules.map(parseRules), ...services.map(serviceIdentityRules), ...nodes.map(nodeIdentityRules)];
-  return authorizerOf(policies, defaultAccess, { accessorId, needsHost });
+  return createAuthorizer(policies, defaultAccess, { accessorId, needsHost });
 }

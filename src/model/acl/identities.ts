@@ -7,7 +7,10 @@ const rule = (resource: NamedRule["resource"], name: string, isPrefix: boolean, 
   access,
 });
 
-/** What a service identity grants: to register the service and its sidecar, and to find others. Consul docs, ACL service identities. */
+/**
+ * Returns the rules of a service identity: register the service and its sidecar, and discover other
+ * services.
+ */
 export function serviceIdentityRules(service: string): PolicyRules {
   return {
     named: [
@@ -20,7 +23,7 @@ export function serviceIdentityRules(service: string): PolicyRules {
   };
 }
 
-/** What a node identity grants: an agent registers its node and finds services. Consul docs, ACL node identities. */
+/** Returns the rules of a node identity: register the node and discover services. */
 export function nodeIdentityRules(node: string): PolicyRules {
   return { named: [rule("node", node, false, "write"), rule("service", "", true, "read")], whole: {} };
 }

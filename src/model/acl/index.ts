@@ -1,6 +1,6 @@
-export { ALLOW_ALL, type Authorizer, authorizerOf, DENY_ALL } from "./authorizer.ts";
-export { authorizerFor, type Granted } from "./grants.ts";
+export { ALLOW_ALL, type Authorizer, createAuthorizer, DENY_ALL } from "./authorizer.ts";
+export { createAuthorizerFromGrants, type AclGrants } from "./grants.ts";
 export { nodeIdentityRules, serviceIdentityRules } from "./identities.ts";
-export { withRefusal } from "./refusal.ts";
-export { type Access, type NamedResource, type PolicyRules, parseRules, type WholeResource } from "./rules.ts";
+export { withDenialDetail } from "./denial.ts";
+export { type Access, type NamedResource, type PolicyRules, parseRules, type GlobalResource } from "./rules.ts";
 export { legacyRulesAsPolicy, translateRules } from "./translate.ts";

@@ -1,8 +1,8 @@
 interface Branch<V> {
-  /** The whole prefix, from the root on. */
+  /** The full prefix, starting at the root. */
   readonly prefix: string;
   value: V | undefined;
-  /** By the code unit that follows the prefix. */
+  /** Keyed by the code unit that follows the prefix. */
   children: Map<number, Branch<V>> | undefined;
 }
 
@@ -16,7 +16,7 @@ export class PrefixTree<V> {
       const code = prefix.charCodeAt(parent.prefix.length);
       parent.children ??= new Map();
       let child = parent.children.get(code) ?? { prefix, value: undefined, children: undefined };
-      const common = commonLength(child, prefix, parent.prefix.length);
+      const common = commonPrefixLength(child, prefix, parent.prefix.length);
       if (common < child.prefix.length)
         child = { prefix: prefix.slice(0, common), value: undefined, children: new Map([[child.prefix.charCodeAt(common), child]]) };
       parent.children.set(code, child);
@@ -25,13 +25,13 @@ export class PrefixTree<V> {
     parent.value = value;
   }
 
-  /** The value of the longest prefix of `name` that has one. */
-  longest(name: string): V | undefined {
+  /** Returns the value stored under the longest matching prefix of `name`. */
+  findLongestPrefix(name: string): V | undefined {
     let parent = this.#root;
     let found = parent.value;
     while (parent.prefix.length < name.length) {
       const child = parent.children?.get(name.charCodeAt(parent.prefix.length));
-      if (child === undefined || commonLength(child, name, parent.prefix.length) < child.prefix.length) break;
+      if (child === undefined || commonPrefixLength(child, name, parent.prefix.length) < child.prefix.length) break;
       found = child.value ?? found;
       parent = child;
     }
@@ -39,8 +39,8 @@ export class PrefixTree<V> {
   }
 }
 
-/** The two are known to be equal before `from`. */
-function commonLength({ prefix }: Branch<unknown>, name: string, from: number): number {
+/** Returns the length of the common prefix, assuming the first `from` characters already match. */
+function commonPrefixLength({ prefix }: Branch<unknown>, name: string, from: number): number {
   const end = Math.min(prefix.length, name.length);
   let at = from;
   while (at < end && prefix.charCodeAt(at) === name.charCodeAt(at)) at++;

@@ -2,30 +2,39 @@ import { parseHcl } from "../../lib/hcl/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 
-/** Strongest last but for `deny`, which beats all when policies are joined. */
+/**
+ * Access levels in increasing order of privilege. When policies are merged, `deny` overrides the
+ * others.
+ */
 export type Access = "deny" | "read" | "list" | "write";
 
-/** Resources whose rules name a thing, exactly or by a prefix. */
+/** Resource types whose rules match a name, exactly or by prefix. */
 export const NAMED_RESOURCES = ["agent", "event", "key", "node", "query", "service", "session"] as const;
 export type NamedResource = (typeof NAMED_RESOURCES)[number];
-/** Resources with one rule for all. `host`, programs with rights on the machines of agents, is Kvorum's own: Consul passes over it. */
-export const WHOLE_RESOURCES = ["acl", "host", "keyring", "operator"] as const;
-export type WholeResource = (typeof WHOLE_RESOURCES)[number];
+/**
+ * Resource types with a single, unnamed rule. `host` (running privileged programs on agent hosts)
+ * is a Kvorum extension that Consul ignores.
+ */
+export const GLOBAL_RESOURCES = ["acl", "host", "keyring", "operator"] as const;
+export type GlobalResource = (typeof GLOBAL_RESOURCES)[number];
 
 export interface NamedRule {
   readonly resource: NamedResource;
   readonly name: string;
   readonly isPrefix: boolean;
   readonly access: Access;
-  /** Of services: what may be done with intentions whose destination it is; `undefined` where the rule says nothing. */
+  /**
+   * Service rules only: access to the intentions that target the service, or `undefined` if not
+   * specified.
+   */
   readonly intentions?: Access | undefined;
 }
 export interface PolicyRules {
   readonly named: readonly NamedRule[];
-  readonly whole: { readonly [R in WholeResource]?: Access };
+  readonly whole: { readonly [R in GlobalResource]?: Access };
 }
 
-/** How Go prints the rule at fault in an error: Consul's clients see it. */
+/** The Go type and field names with which Consul prints an invalid rule in error messages. */
 const GO_FIELDS: { readonly [R in NamedResource]: readonly [type: string, name: string, more: string] } = {
   agent: ["AgentRule", "Node", ""],
   event: ["EventRule", "Event", ""],
@@ -37,26 +46,26 @@ const GO_FIELDS: { readonly [R in NamedResource]: readonly [type: string, name: 
 };
 
 /**
- * Reads the rules of a policy, in HCL or JSON. Consul docs, ACL rules. Resources that are not known are passed over, as Consul 1.8 does.
- * Throws `KvorumError` with code `internal` and Consul's text.
+ * Parses policy rules in HCL or JSON. Ignores unknown resource types, as Consul 1.8 does. Throws
+ * `KvorumError` with code `internal` and Consul's message.
  */
 export function parseRules(text: string): PolicyRules {
-  const tree = treeOf(text);
-  const whole: { [R in WholeResource]?: Access } = {};
-  for (const resource of WHOLE_RESOURCES) {
-    const given = tree[resource];
-    if (given === undefined || given === "") continue;
-    if (given !== "read" && given !== "write" && given !== "deny") throw invalid(resource, JSON.stringify(given));
-    whole[resource] = given;
+  const tree = parseRuleTree(text);
+  const whole: { [R in GlobalResource]?: Access } = {};
+  for (const resource of GLOBAL_RESOURCES) {
+    const raw = tree[resource];
+    if (raw === undefined || raw === "") continue;
+    if (raw !== "read" && raw !== "write" && raw !== "deny") throw invalidPolicyError(resource, JSON.stringify(raw));
+    whole[resource] = raw;
   }
   const named = NAMED_RESOURCES.flatMap((resource) => [
-    ...namedRules(tree[resource], resource, false),
-    ...namedRules(tree[`${resource}_prefix`], resource, true),
+    ...parseNamedRules(tree[resource], resource, false),
+    ...parseNamedRules(tree[`${resource}_prefix`], resource, true),
   ]);
   return { named, whole };
 }
 
-function treeOf(text: string): JsonObject {
+function parseRuleTree(text: string): JsonObject {
   if (text.trim() === "") return {};
   try {
     const tree = parseHcl(text);
@@ -67,41 +76,44 @@ function treeOf(text: string): JsonObject {
   }
 }
 
-/** `key "a" { … }` comes as a list of objects name → list of bodies; the same name may stand several times. */
-function namedRules(given: JsonValue | undefined, resource: NamedResource, isPrefix: boolean): readonly NamedRule[] {
-  return blocksOf(given).flatMap((block) =>
-    Object.entries(block).flatMap(([name, bodies]) => blocksOf(bodies).map((body) => namedRule({ resource, name, isPrefix }, body))),
+/**
+ * Parses blocks such as `key "a" { … }`. HCL decodes them as a list of objects that map a name to a
+ * list of bodies. A name may repeat.
+ */
+function parseNamedRules(raw: JsonValue | undefined, resource: NamedResource, isPrefix: boolean): readonly NamedRule[] {
+  return toBlocks(raw).flatMap((block) =>
+    Object.entries(block).flatMap(([name, bodies]) => toBlocks(bodies).map((body) => parseNamedRule({ resource, name, isPrefix }, body))),
   );
 }
 
-function namedRule(about: Pick<NamedRule, "resource" | "name" | "isPrefix">, body: JsonObject): NamedRule {
-  const { resource, name, isPrefix } = about;
-  const policy = textOf(body["policy"]);
-  const intentions = textOf(body["intentions"]);
+function parseNamedRule(target: Pick<NamedRule, "resource" | "name" | "isPrefix">, body: JsonObject): NamedRule {
+  const { resource, name, isPrefix } = target;
+  const policy = stringOrEmpty(body["policy"]);
+  const intentions = stringOrEmpty(body["intentions"]);
   const kind = isPrefix ? `${resource}_prefix` : resource;
   const goText = (): string => {
     const [type, field, more] = GO_FIELDS[resource];
-    const asked = resource === "service" ? `, Intentions:${JSON.stringify(intentions)}` : "";
-    return `&acl.${type}{${field}:${JSON.stringify(name)}, Policy:${JSON.stringify(policy)}${asked}${more}}`;
+    const intentionsField = resource === "service" ? `, Intentions:${JSON.stringify(intentions)}` : "";
+    return `&acl.${type}{${field}:${JSON.stringify(name)}, Policy:${JSON.stringify(policy)}${intentionsField}${more}}`;
   };
-  if (!isAccess(policy, resource === "key")) throw invalid(kind, goText());
-  if (resource !== "service" || intentions === "") return { ...about, access: policy };
-  if (!isAccess(intentions, false)) throw invalid(`${kind} intentions`, goText());
-  return { ...about, access: policy, intentions };
+  if (!isAccess(policy, resource === "key")) throw invalidPolicyError(kind, goText());
+  if (resource !== "service" || intentions === "") return { ...target, access: policy };
+  if (!isAccess(intentions, false)) throw invalidPolicyError(`${kind} intentions`, goText());
+  return { ...target, access: policy, intentions };
 }
 
 function isAccess(word: string, withList: boolean): word is Access {
   return word === "deny" || word === "read" || word === "write" || (withList && word === "list");
 }
 
-function blocksOf(value: JsonValue | undefined): readonly JsonObject[] {
+function toBlocks(value: JsonValue | undefined): readonly JsonObject[] {
   return (Array.isArray(value) ? value : [value]).filter((item): item is JsonObject => item !== undefined && isJsonObject(item));
 }
 
-function textOf(value: JsonValue | undefined): string {
+function stringOrEmpty(value: JsonValue | undefined): string {
   return typeof value === "string" ? value : "";
 }
 
-function invalid(kind: string, rule: string): KvorumError {
+function invalidPolicyError(kind: string, rule: string): KvorumError {
   return new KvorumError("internal", `Invalid ${kind} policy: ${rule}`);
 }

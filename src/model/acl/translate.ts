@@ -2,8 +2,8 @@ import { type HclToken, hclTokens } from "../../lib/hcl/index.ts";
 import { NAMED_RESOURCES, parseRules } from "./rules.ts";
 
 /**
- * Rules as they were before Consul 1.4, where every name stood for a prefix, as rules of today, laid out as Consul does. Comments are not kept.
- * Throws `KvorumError` when they cannot be read.
+ * Translates legacy rules (before Consul 1.4, when every name was a prefix) to the current syntax,
+ * formatted as Consul does. Drops comments. Throws `KvorumError` if the rules cannot be parsed.
  */
 export function translateRules(text: string): string {
   parseRules(text);
@@ -30,7 +30,7 @@ export function translateRules(text: string): string {
       if (begins) {
         end();
         if (depth === 0 && lines.length > 0) lines.push("");
-        line = `${"  ".repeat(depth)}${depth === 0 ? prefixed(token) : token.raw}`;
+        line = `${"  ".repeat(depth)}${depth === 0 ? toPrefixKeyword(token) : token.raw}`;
       } else line += ` ${token.raw}`;
     }
   });
@@ -38,12 +38,12 @@ export function translateRules(text: string): string {
   return lines.join("\n");
 }
 
-/** A name behind a finished value begins the next setting. */
+/** Returns true if the token is an identifier that starts the next setting. */
 function startsSetting(token: HclToken, next: HclToken | undefined, before: HclToken | undefined): boolean {
   return /^[a-z_]/i.test(token.raw) && before?.raw !== "=" && /^["={]/.test(next?.raw ?? "");
 }
 
-function prefixed(token: HclToken): string {
+function toPrefixKeyword(token: HclToken): string {
   const name = token.text;
   return NAMED_RESOURCES.some((resource) => resource === name) ? `${name}_prefix` : token.raw;
 }

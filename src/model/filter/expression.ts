@@ -1,7 +1,10 @@
-/** What a selector is compared by. The words are those of messages; `contains` is `In` the other way round. */
+/**
+ * A comparison operator, spelled as in error messages. `contains` is `In` with the operands
+ * swapped.
+ */
 export type Operator = "Equal" | "Not Equal" | "Is Empty" | "Is Not Empty" | "In" | "Not In" | "Matches" | "Not Matches";
 
-/** One comparison. `value` is empty where the operator takes none. */
+/** A single comparison. `value` is empty for unary operators. */
 export interface Match {
   readonly kind: "match";
   readonly selector: readonly string[];

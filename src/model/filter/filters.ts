@@ -1,14 +1,14 @@
 import type { Expression } from "./expression.ts";
-import type { Kind, Test } from "./kinds.ts";
-import { maxCached, maxCachedLength } from "./limits.ts";
+import type { FilterType, FilterPredicate } from "./types.ts";
+import { MAX_CACHED_FILTERS, MAX_CACHED_FILTER_LENGTH } from "./limits.ts";
 import { parseExpression } from "./parse.ts";
 
-/** Makes a filter for rows of this kind. Throws `FilterFault`. */
-export function compileFilter<T>(expression: string, kind: Kind<T>): Test<T> {
+/** Compiles an expression to a predicate for the specified row type. Throws `FilterError`. */
+export function compileFilter<T>(expression: string, kind: FilterType<T>): FilterPredicate<T> {
   return compile(parseExpression(expression), kind);
 }
 
-function compile<T>(expression: Expression, kind: Kind<T>): Test<T> {
+function compile<T>(expression: Expression, kind: FilterType<T>): FilterPredicate<T> {
   switch (expression.kind) {
     case "match":
       return kind.compile(expression, 0);
@@ -18,34 +18,37 @@ function compile<T>(expression: Expression, kind: Kind<T>): Test<T> {
     }
     case "and":
     case "or": {
-      const operands = operandsOf(expression, expression.kind).map((operand) => compile(operand, kind));
+      const operands = flattenOperands(expression, expression.kind).map((operand) => compile(operand, kind));
       return expression.kind === "and" ? (row) => operands.every((test) => test(row)) : (row) => operands.some((test) => test(row));
     }
   }
 }
 
-/** A chain of one word leans to the right: it is walked, so that long ones do not recurse. */
-function operandsOf(expression: Expression, kind: "and" | "or"): readonly Expression[] {
+/**
+ * Flattens a right-nested chain of one operator iteratively, so that long chains cannot overflow
+ * the stack.
+ */
+function flattenOperands(expression: Expression, kind: "and" | "or"): readonly Expression[] {
   const operands: Expression[] = [];
   let rest = expression;
   for (; rest.kind === kind; rest = rest.right) operands.push(rest.left);
   return [...operands, rest];
 }
 
-/** Compiled filters, so that an expression that is asked again and again is read once. Bounded for each kind; the least recently used goes first. */
+/** LRU cache of compiled filters, bounded per row type. */
 export class FilterCache {
-  readonly #tests = new Map<Kind<never>, Map<string, Test<never>>>();
+  readonly #tests = new Map<FilterType<never>, Map<string, FilterPredicate<never>>>();
 
-  /** The filter of an expression; `undefined` for none. Throws `FilterFault`. */
-  get<T>(expression: string, kind: Kind<T>): Test<T> | undefined {
+  /** Returns the compiled filter, or `undefined` for an empty expression. Throws `FilterError`. */
+  get<T>(expression: string, kind: FilterType<T>): FilterPredicate<T> | undefined {
     if (expression === "") return undefined;
-    const ofKind = this.#ofKind(kind);
-    const test = ofKind.get(expression) ?? compileFilter(expression, kind);
-    if (expression.length > maxCachedLength) return test;
-    ofKind.delete(expression);
-    ofKind.set(expression, test);
-    const oldest = ofKind.size > maxCached ? ofKind.keys().next() : undefined;
-    if (oldest?.done === false) ofKind.delete(oldest.value);
+    const cache = this.#getCacheForType(kind);
+    const test = cache.get(expression) ?? compileFilter(expression, kind);
+    if (expression.length > MAX_CACHED_FILTER_LENGTH) return test;
+    cache.delete(expression);
+    cache.set(expression, test);
+    const oldest = cache.size > MAX_CACHED_FILTERS ? cache.keys().next() : undefined;
+    if (oldest?.done === false) cache.delete(oldest.value);
     return test;
   }
 
@@ -53,12 +56,12 @@ export class FilterCache {
     return [...this.#tests.values()].reduce((count, tests) => count + tests.size, 0);
   }
 
-  #ofKind<T>(kind: Kind<T>): Map<string, Test<T>> {
-    // What is kept under a kind was compiled by that kind.
-    const found = this.#tests.get(kind as Kind<never>) as Map<string, Test<T>> | undefined;
+  #getCacheForType<T>(kind: FilterType<T>): Map<string, FilterPredicate<T>> {
+    // The cast is safe because entries are keyed by the type that compiled them.
+    const found = this.#tests.get(kind as FilterType<never>) as Map<string, FilterPredicate<T>> | undefined;
     if (found !== undefined) return found;
-    const made = new Map<string, Test<T>>();
-    this.#tests.set(kind as Kind<never>, made as Map<string, Test<never>>);
-    return made;
+    const created = new Map<string, FilterPredicate<T>>();
+    this.#tests.set(kind as FilterType<never>, created as Map<string, FilterPredicate<never>>);
+    return created;
   }
 }

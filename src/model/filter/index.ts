@@ -1,4 +1,4 @@
-export { FilterFault, FilterSyntaxFault } from "./fault.ts";
+export { FilterError, FilterSyntaxError } from "./errors.ts";
 export { compileFilter, FilterCache } from "./filters.ts";
-export { field, type Kind, listOf, mapOf, struct, type Test, text, texts, truth, whole } from "./kinds.ts";
-export { checkedInstanceRow, checkRow, nodeRow, nodeWithAllRow, serviceNodeRow, serviceRow } from "./rows.ts";
+export { field, type FilterType, listOf, mapOf, struct, type FilterPredicate, stringType, stringListType, booleanType, integerType } from "./types.ts";
+export { checkedInstanceRow, checkRow, nodeRow, nodeDetailsRow, serviceNodeRow, serviceRow } from "./rows.ts";

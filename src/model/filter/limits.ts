@@ -1,8 +1,11 @@
-/** Characters of an expression: the longest that a program writes are some kilobytes; parsing this many takes a few milliseconds. */
-export const maxExpressionLength = 64 * 1024;
-/** Brackets and `not` within one another: each is a level of recursion. */
-export const maxDepth = 200;
-/** Compiled expressions kept for each kind of row: a handful is what the clients of a cluster repeat. */
-export const maxCached = 64;
-/** A longer expression is compiled each time rather than kept. */
-export const maxCachedLength = 4 * 1024;
+/**
+ * Maximum expression length in characters. Real expressions reach a few kilobytes; this size parses
+ * in a few milliseconds.
+ */
+export const MAX_EXPRESSION_LENGTH = 64 * 1024;
+/** Maximum nesting of parentheses and `not`, which bounds recursion. */
+export const MAX_FILTER_DEPTH = 200;
+/** Maximum cached filters per row type. Clients typically repeat only a few. */
+export const MAX_CACHED_FILTERS = 64;
+/** Longer expressions are not cached. */
+export const MAX_CACHED_FILTER_LENGTH = 4 * 1024;

@@ -1,6 +1,6 @@
 import type { Expression, Match, Operator } from "./expression.ts";
-import { FilterSyntaxFault } from "./fault.ts";
-import { maxDepth, maxExpressionLength } from "./limits.ts";
+import { FilterSyntaxError } from "./errors.ts";
+import { MAX_FILTER_DEPTH, MAX_EXPRESSION_LENGTH } from "./limits.ts";
 import { Scanner } from "./scanner.ts";
 import { unquote } from "./unquote.ts";
 
@@ -8,29 +8,33 @@ const LETTER = /[a-zA-Z]/;
 const WORD = /[a-zA-Z0-9_]/;
 const DIGIT = /[0-9]/;
 
-/** Reads an expression. Throws `FilterSyntaxFault` with place and reason. Consul api-docs, filtering; the grammar is that of 1.8.7. */
+/**
+ * Parses a filter expression with the grammar of Consul 1.8.7. Throws `FilterSyntaxError` with the
+ * position and reason.
+ */
 export function parseExpression(text: string): Expression {
-  if (text.length > maxExpressionLength) throw new FilterSyntaxFault(`the expression is longer than ${maxExpressionLength} characters`);
-  return new Parser(text).whole();
+  if (text.length > MAX_EXPRESSION_LENGTH) throw new FilterSyntaxError(`the expression is longer than ${MAX_EXPRESSION_LENGTH} characters`);
+  return new Parser(text).parse();
 }
 
 /**
- * One method a rule; each gives nothing, and leaves the place to its caller to restore, when the rule does not fit. Alternatives are tried in
- * the grammar's order, so that `not in Node` is a comparison of the value `not`.
+ * Recursive descent parser with one method per rule. A rule that does not match returns
+ * `undefined`, and the caller backtracks. Alternatives are tried in grammar order, so `not in Node`
+ * treats `not` as a value.
  */
 class Parser {
-  readonly #in: Scanner;
+  readonly #scanner: Scanner;
 
   constructor(text: string) {
-    this.#in = new Scanner(text);
+    this.#scanner = new Scanner(text);
   }
 
-  whole(): Expression {
-    this.#in.blanks();
+  parse(): Expression {
+    this.#scanner.whitespace();
     const expression = this.#or(0);
-    if (expression === undefined) throw this.#in.noMatch();
-    this.#in.blanks();
-    if (!this.#in.end()) throw this.#in.noMatch();
+    if (expression === undefined) throw this.#scanner.noMatch();
+    this.#scanner.whitespace();
+    if (!this.#scanner.end()) throw this.#scanner.noMatch();
     return expression;
   }
 
@@ -42,14 +46,14 @@ class Parser {
     return this.#chain("and", depth, () => this.#not(depth));
   }
 
-  /** Operands with the word between them; the text has a bounded length, and so has the list. */
+  /** Parses operands separated by `word`. The expression length limit bounds their number. */
   #chain(word: "and" | "or", depth: number, operand: () => Expression | undefined): Expression | undefined {
-    if (depth > maxDepth) throw new FilterSyntaxFault(`more than ${maxDepth} levels within one another`);
+    if (depth > MAX_FILTER_DEPTH) throw new FilterSyntaxError(`the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`);
     const first = operand();
     if (first === undefined) return undefined;
     const all = [first];
     for (;;) {
-      const next = this.#in.attempt(() => (this.#in.words(word) && this.#in.blanks() ? operand() : undefined));
+      const next = this.#scanner.attempt(() => (this.#scanner.words(word) && this.#scanner.whitespace() ? operand() : undefined));
       if (next === undefined) break;
       all.push(next);
     }
@@ -57,27 +61,27 @@ class Parser {
   }
 
   #not(depth: number): Expression | undefined {
-    if (depth > maxDepth) throw new FilterSyntaxFault(`more than ${maxDepth} levels within one another`);
-    const negated = this.#in.attempt(() => (this.#in.literal("not") && this.#in.blanks() ? this.#not(depth + 1) : undefined));
+    if (depth > MAX_FILTER_DEPTH) throw new FilterSyntaxError(`the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`);
+    const negated = this.#scanner.attempt(() => (this.#scanner.literal("not") && this.#scanner.whitespace() ? this.#not(depth + 1) : undefined));
     if (negated !== undefined) return negated.kind === "not" ? negated.of : { kind: "not", of: negated };
-    return this.#in.attempt(() => this.#grouped(depth)) ?? this.#match();
+    return this.#scanner.attempt(() => this.#grouped(depth)) ?? this.#match();
   }
 
   #grouped(depth: number): Expression | undefined {
-    if (!this.#in.literal("(")) return undefined;
-    this.#in.blanks();
+    if (!this.#scanner.literal("(")) return undefined;
+    this.#scanner.whitespace();
     const inside = this.#or(depth + 1);
     if (inside === undefined) return undefined;
-    this.#in.blanks();
-    if (!this.#in.literal(")")) throw this.#in.fault("grouping", "Unmatched parentheses");
+    this.#scanner.whitespace();
+    if (!this.#scanner.literal(")")) throw this.#scanner.ruleError("grouping", "Unmatched parentheses");
     return inside;
   }
 
   #match(): Match | undefined {
     return (
-      this.#in.attempt(() => this.#selectorOperatorValue()) ??
-      this.#in.attempt(() => this.#selectorOperator()) ??
-      this.#in.attempt(() => this.#valueOperatorSelector())
+      this.#scanner.attempt(() => this.#selectorOperatorValue()) ??
+      this.#scanner.attempt(() => this.#selectorOperator()) ??
+      this.#scanner.attempt(() => this.#valueOperatorSelector())
     );
   }
 
@@ -90,46 +94,46 @@ class Parser {
 
   #selectorOperator(): Match | undefined {
     const selector = this.#selector();
-    const operator = selector && (this.#worded("Is Empty", "is", "empty") ?? this.#worded("Is Not Empty", "is", "not", "empty"));
+    const operator = selector && (this.#postfixOperator("Is Empty", "is", "empty") ?? this.#postfixOperator("Is Not Empty", "is", "not", "empty"));
     return selector === undefined || operator === undefined ? undefined : { kind: "match", selector, operator, value: "" };
   }
 
   #valueOperatorSelector(): Match | undefined {
     const value = this.#value();
     if (value === undefined) return undefined;
-    const operator = this.#between("In", "in") ?? this.#between("Not In", "not", "in");
+    const operator = this.#infixOperator("In", "in") ?? this.#infixOperator("Not In", "not", "in");
     if (operator === undefined) return undefined;
     const selector = this.#selector();
-    if (selector === undefined) throw this.#in.fault("match", "Invalid selector");
+    if (selector === undefined) throw this.#scanner.ruleError("match", "Invalid selector");
     return { kind: "match", selector, operator, value };
   }
 
   #comparison(): Operator | undefined {
     return (
-      this.#signed("Equal", "==") ??
-      this.#signed("Not Equal", "!=") ??
-      this.#between("In", "contains") ??
-      this.#between("Not In", "not", "contains") ??
-      this.#between("Matches", "matches") ??
-      this.#between("Not Matches", "not", "matches")
+      this.#symbolOperator("Equal", "==") ??
+      this.#symbolOperator("Not Equal", "!=") ??
+      this.#infixOperator("In", "contains") ??
+      this.#infixOperator("Not In", "not", "contains") ??
+      this.#infixOperator("Matches", "matches") ??
+      this.#infixOperator("Not Matches", "not", "matches")
     );
   }
 
-  #signed(operator: Operator, sign: string): Operator | undefined {
-    return this.#in.attempt(() => {
-      this.#in.blanks();
-      if (!this.#in.literal(sign)) return undefined;
-      this.#in.blanks();
+  #symbolOperator(operator: Operator, sign: string): Operator | undefined {
+    return this.#scanner.attempt(() => {
+      this.#scanner.whitespace();
+      if (!this.#scanner.literal(sign)) return undefined;
+      this.#scanner.whitespace();
       return operator;
     });
   }
 
-  #worded(operator: Operator, ...words: readonly string[]): Operator | undefined {
-    return this.#in.attempt(() => (this.#in.words(...words) ? operator : undefined));
+  #postfixOperator(operator: Operator, ...words: readonly string[]): Operator | undefined {
+    return this.#scanner.attempt(() => (this.#scanner.words(...words) ? operator : undefined));
   }
 
-  #between(operator: Operator, ...words: readonly string[]): Operator | undefined {
-    return this.#in.attempt(() => (this.#in.words(...words) && this.#in.blanks() ? operator : undefined));
+  #infixOperator(operator: Operator, ...words: readonly string[]): Operator | undefined {
+    return this.#scanner.attempt(() => (this.#scanner.words(...words) && this.#scanner.whitespace() ? operator : undefined));
   }
 
   #selector(): readonly string[] | undefined {
@@ -141,55 +145,55 @@ class Parser {
   }
 
   #part(): string | undefined {
-    return this.#in.attempt(() => (this.#in.literal(".") ? this.#identifier() : undefined)) ?? this.#in.attempt(() => this.#index());
+    return this.#scanner.attempt(() => (this.#scanner.literal(".") ? this.#identifier() : undefined)) ?? this.#scanner.attempt(() => this.#index());
   }
 
   #index(): string | undefined {
-    if (!this.#in.literal("[")) return undefined;
-    this.#in.blanks();
+    if (!this.#scanner.literal("[")) return undefined;
+    this.#scanner.whitespace();
     const name = this.#string();
-    if (name === undefined) throw this.#in.fault("index", "Invalid index");
-    this.#in.blanks();
-    if (!this.#in.literal("]")) throw this.#in.fault("index", "Unclosed index expression");
+    if (name === undefined) throw this.#scanner.ruleError("index", "Invalid index");
+    this.#scanner.whitespace();
+    if (!this.#scanner.literal("]")) throw this.#scanner.ruleError("index", "Unclosed index expression");
     return name;
   }
 
   #identifier(): string | undefined {
-    const from = this.#in.at;
-    if (!this.#in.one(LETTER, "[a-zA-Z]")) return undefined;
-    this.#in.many(WORD, "[a-zA-Z0-9_]");
-    return this.#in.text.slice(from, this.#in.at);
+    const from = this.#scanner.at;
+    if (!this.#scanner.one(LETTER, "[a-zA-Z]")) return undefined;
+    this.#scanner.many(WORD, "[a-zA-Z0-9_]");
+    return this.#scanner.text.slice(from, this.#scanner.at);
   }
 
-  /** A word is what it says; one with dots is joined again. */
+  /** Parses a value. A bare word, including a dotted one, is a string literal. */
   #value(): string | undefined {
-    return this.#in.attempt(() => this.#selector())?.join(".") ?? this.#in.attempt(() => this.#number()) ?? this.#in.attempt(() => this.#string());
+    return this.#scanner.attempt(() => this.#selector())?.join(".") ?? this.#scanner.attempt(() => this.#number()) ?? this.#scanner.attempt(() => this.#string());
   }
 
   #number(): string | undefined {
-    const from = this.#in.at;
-    this.#in.literal("-");
-    if (!this.#in.literal("0")) {
-      if (!this.#in.one(/[1-9]/, "[1-9]")) return undefined;
-      this.#in.many(DIGIT, "[0-9]");
+    const from = this.#scanner.at;
+    this.#scanner.literal("-");
+    if (!this.#scanner.literal("0")) {
+      if (!this.#scanner.one(/[1-9]/, "[1-9]")) return undefined;
+      this.#scanner.many(DIGIT, "[0-9]");
     }
-    this.#in.attempt(() => (this.#in.literal(".") && this.#in.many(DIGIT, "[0-9]") ? true : undefined));
-    if (!/^(?:[ \t\r\n)]|$)/.test(this.#in.text.slice(this.#in.at, this.#in.at + 1))) throw this.#in.fault("number", "Invalid number literal");
-    return this.#in.text.slice(from, this.#in.at);
+    this.#scanner.attempt(() => (this.#scanner.literal(".") && this.#scanner.many(DIGIT, "[0-9]") ? true : undefined));
+    if (!/^(?:[ \t\r\n)]|$)/.test(this.#scanner.text.slice(this.#scanner.at, this.#scanner.at + 1))) throw this.#scanner.ruleError("number", "Invalid number literal");
+    return this.#scanner.text.slice(from, this.#scanner.at);
   }
 
   #string(): string | undefined {
-    const from = this.#in.at;
-    const quote = this.#in.literal("`") ? "`" : this.#in.literal('"') ? '"' : undefined;
+    const from = this.#scanner.at;
+    const quote = this.#scanner.literal("`") ? "`" : this.#scanner.literal('"') ? '"' : undefined;
     if (quote === undefined) return undefined;
-    const close = this.#in.text.indexOf(quote, this.#in.at);
+    const close = this.#scanner.text.indexOf(quote, this.#scanner.at);
     if (close === -1) {
-      this.#in.at = this.#in.text.length;
-      throw this.#in.fault("string", "Unterminated string literal");
+      this.#scanner.at = this.#scanner.text.length;
+      throw this.#scanner.ruleError("string", "Unterminated string literal");
     }
-    this.#in.at = close + 1;
-    const value = unquote(this.#in.text.slice(from, this.#in.at));
-    if (value === undefined) throw this.#in.fault("string", "invalid syntax", from);
+    this.#scanner.at = close + 1;
+    const value = unquote(this.#scanner.text.slice(from, this.#scanner.at));
+    if (value === undefined) throw this.#scanner.ruleError("string", "invalid syntax", from);
     return value;
   }
 }

@@ -1,70 +1,70 @@
-import { field, type Kind, listOf, struct, text, truth, whole } from "./kinds.ts";
+import { field, type FilterType, listOf, struct, stringType, booleanType, integerType } from "./types.ts";
 
-/** Settings of a proxy are kept as the JSON they came as: what is not there reads as Go's zero. */
+/** Proxy settings are stored as raw JSON. Missing fields read as Go zero values. */
 type Settings = unknown;
 
-function member(name: string): (settings: Settings) => unknown {
+function getProperty(name: string): (settings: Settings) => unknown {
   return (settings) => (typeof settings === "object" && settings !== null ? (Reflect.get(settings, name) as unknown) : undefined);
 }
 
-function textOf(name: string): Kind<Settings> {
-  const read = member(name);
+function stringField(name: string): FilterType<Settings> {
+  const read = getProperty(name);
   return field((settings: Settings) => {
     const value = read(settings);
     return typeof value === "string" ? value : "";
-  }, text);
+  }, stringType);
 }
 
-function wholeOf(name: string): Kind<Settings> {
-  const read = member(name);
-  return field((settings: Settings) => Number(read(settings) ?? 0), whole);
+function integerField(name: string): FilterType<Settings> {
+  const read = getProperty(name);
+  return field((settings: Settings) => Number(read(settings) ?? 0), integerType);
 }
 
-function truthOf(name: string): Kind<Settings> {
-  const read = member(name);
-  return field((settings: Settings) => read(settings) === true, truth);
+function booleanField(name: string): FilterType<Settings> {
+  const read = getProperty(name);
+  return field((settings: Settings) => read(settings) === true, booleanType);
 }
 
-function structOf(name: string, kind: Kind<Settings>): Kind<Settings> {
-  return field(member(name), kind);
+function structField(name: string, kind: FilterType<Settings>): FilterType<Settings> {
+  return field(getProperty(name), kind);
 }
 
-function structsOf(name: string, kind: Kind<Settings>): Kind<Settings> {
-  const read = member(name);
+function structListField(name: string, kind: FilterType<Settings>): FilterType<Settings> {
+  const read = getProperty(name);
   return field((settings: Settings): readonly Settings[] | undefined => {
     const value = read(settings);
     return Array.isArray(value) ? value : undefined;
   }, listOf(kind));
 }
 
-const meshGateway = struct<Settings>({ Mode: textOf("Mode") });
+const meshGateway = struct<Settings>({ Mode: stringField("Mode") });
 const upstream = struct<Settings>({
-  DestinationType: textOf("DestinationType"),
-  DestinationNamespace: textOf("DestinationNamespace"),
-  DestinationName: textOf("DestinationName"),
-  Datacenter: textOf("Datacenter"),
-  LocalBindAddress: textOf("LocalBindAddress"),
-  LocalBindPort: wholeOf("LocalBindPort"),
-  MeshGateway: structOf("MeshGateway", meshGateway),
+  DestinationType: stringField("DestinationType"),
+  DestinationNamespace: stringField("DestinationNamespace"),
+  DestinationName: stringField("DestinationName"),
+  Datacenter: stringField("Datacenter"),
+  LocalBindAddress: stringField("LocalBindAddress"),
+  LocalBindPort: integerField("LocalBindPort"),
+  MeshGateway: structField("MeshGateway", meshGateway),
 });
 const exposedPath = struct<Settings>({
-  ListenerPort: wholeOf("ListenerPort"),
-  Path: textOf("Path"),
-  LocalPathPort: wholeOf("LocalPathPort"),
-  Protocol: textOf("Protocol"),
-  ParsedFromCheck: truthOf("ParsedFromCheck"),
+  ListenerPort: integerField("ListenerPort"),
+  Path: stringField("Path"),
+  LocalPathPort: integerField("LocalPathPort"),
+  Protocol: stringField("Protocol"),
+  ParsedFromCheck: booleanField("ParsedFromCheck"),
 });
 
-/** `Proxy` of a service. */
-export const proxy: Kind<Settings> = struct<Settings>({
-  DestinationServiceName: textOf("DestinationServiceName"),
-  DestinationServiceID: textOf("DestinationServiceID"),
-  LocalServiceAddress: textOf("LocalServiceAddress"),
-  LocalServicePort: wholeOf("LocalServicePort"),
-  Upstreams: structsOf("Upstreams", upstream),
-  MeshGateway: structOf("MeshGateway", meshGateway),
-  Expose: structOf("Expose", struct<Settings>({ Checks: truthOf("Checks"), Paths: structsOf("Paths", exposedPath) })),
+/** Filter type of a service's `Proxy` field. */
+export const proxy: FilterType<Settings> = struct<Settings>({
+  DestinationServiceName: stringField("DestinationServiceName"),
+  DestinationServiceID: stringField("DestinationServiceID"),
+  LocalServiceAddress: stringField("LocalServiceAddress"),
+  LocalServicePort: integerField("LocalServicePort"),
+  Upstreams: structListField("Upstreams", upstream),
+  MeshGateway: structField("MeshGateway", meshGateway),
+  Expose: structField("Expose", struct<Settings>({ Checks: booleanField("Checks"), Paths: structListField("Paths", exposedPath) })),
 });
 
-/** `Connect` of a service. */
-export const connect: Kind<Settings> = struct<Settings>({ Native: truthOf("Native") });
+/** Filter type of a service's `Connect` field. */
+export const connect: FilterType<Settings> = struct<Settings>({ Native: booleanField("Native") });

@@ -1,99 +1,99 @@
 import type { CatalogNode, Check, CheckedInstance, ServiceInstance, ServiceWithNode } from "../index.ts";
-import { field, type Kind, listOf, mapOf, struct, text, texts, truth, whole } from "./kinds.ts";
+import { field, type FilterType, listOf, mapOf, struct, stringType, stringListType, booleanType, integerType } from "./types.ts";
 import { connect, proxy } from "./proxy.ts";
 
-/** A node with all on it, as the page's own reads give it. */
-interface NodeWithAll {
+/** A node with its services and checks, as returned by the UI endpoints. */
+interface NodeDetails {
   readonly node: CatalogNode;
   readonly services: readonly ServiceInstance[];
   readonly checks: readonly Check[];
 }
 
 const taggedPort = struct<{ readonly address: string; readonly port: number }>({
-  Address: field((at) => at.address, text),
-  Port: field((at) => at.port, whole),
+  Address: field((at) => at.address, stringType),
+  Port: field((at) => at.port, integerType),
 });
 const weights = struct<ServiceInstance["weights"]>({
-  Passing: field((given) => given.passing, whole),
-  Warning: field((given) => given.warning, whole),
+  Passing: field((value) => value.passing, integerType),
+  Warning: field((value) => value.warning, integerType),
 });
 
 /** Rows of `catalog/nodes`. */
-export const nodeRow: Kind<CatalogNode> = struct({
-  ID: field((row) => row.id, text),
-  Node: field((row) => row.node, text),
-  Address: field((row) => row.address, text),
-  Datacenter: field((row) => row.datacenter, text),
-  TaggedAddresses: field((row) => row.taggedAddresses, mapOf(text)),
-  Meta: field((row) => row.meta, mapOf(text)),
+export const nodeRow: FilterType<CatalogNode> = struct({
+  ID: field((row) => row.id, stringType),
+  Node: field((row) => row.node, stringType),
+  Address: field((row) => row.address, stringType),
+  Datacenter: field((row) => row.datacenter, stringType),
+  TaggedAddresses: field((row) => row.taggedAddresses, mapOf(stringType)),
+  Meta: field((row) => row.meta, mapOf(stringType)),
 });
 
 /** Services of `catalog/node`. */
-export const serviceRow: Kind<ServiceInstance> = struct({
-  Kind: field((row) => row.kind, text),
-  ID: field((row) => row.id, text),
-  Service: field((row) => row.service, text),
-  Tags: field((row) => row.tags, texts),
-  Address: field((row) => row.address, text),
+export const serviceRow: FilterType<ServiceInstance> = struct({
+  Kind: field((row) => row.kind, stringType),
+  ID: field((row) => row.id, stringType),
+  Service: field((row) => row.service, stringType),
+  Tags: field((row) => row.tags, stringListType),
+  Address: field((row) => row.address, stringType),
   TaggedAddresses: field((row) => row.taggedAddresses, mapOf(taggedPort)),
-  Meta: field((row) => row.meta, mapOf(text)),
-  Port: field((row) => row.port, whole),
+  Meta: field((row) => row.meta, mapOf(stringType)),
+  Port: field((row) => row.port, integerType),
   Weights: field((row) => row.weights, weights),
-  EnableTagOverride: field((row) => row.enableTagOverride, truth),
+  EnableTagOverride: field((row) => row.enableTagOverride, booleanType),
   Proxy: field((row) => row.proxy, proxy),
   Connect: field((row) => row.connect, connect),
 });
 
-/** Rows of `catalog/service`: node and service in one. */
-export const serviceNodeRow: Kind<ServiceWithNode> = struct({
-  ID: field(({ node }) => node.id, text),
-  Node: field(({ node }) => node.node, text),
-  Address: field(({ node }) => node.address, text),
-  Datacenter: field(({ node }) => node.datacenter, text),
-  TaggedAddresses: field(({ node }) => node.taggedAddresses, mapOf(text)),
-  NodeMeta: field(({ node }) => node.meta, mapOf(text)),
-  ServiceKind: field(({ service }) => service.kind, text),
-  ServiceID: field(({ service }) => service.id, text),
-  ServiceName: field(({ service }) => service.service, text),
-  ServiceTags: field(({ service }) => service.tags, texts),
-  ServiceAddress: field(({ service }) => service.address, text),
+/** Rows of `catalog/service`, which flatten node and service fields. */
+export const serviceNodeRow: FilterType<ServiceWithNode> = struct({
+  ID: field(({ node }) => node.id, stringType),
+  Node: field(({ node }) => node.node, stringType),
+  Address: field(({ node }) => node.address, stringType),
+  Datacenter: field(({ node }) => node.datacenter, stringType),
+  TaggedAddresses: field(({ node }) => node.taggedAddresses, mapOf(stringType)),
+  NodeMeta: field(({ node }) => node.meta, mapOf(stringType)),
+  ServiceKind: field(({ service }) => service.kind, stringType),
+  ServiceID: field(({ service }) => service.id, stringType),
+  ServiceName: field(({ service }) => service.service, stringType),
+  ServiceTags: field(({ service }) => service.tags, stringListType),
+  ServiceAddress: field(({ service }) => service.address, stringType),
   ServiceTaggedAddresses: field(({ service }) => service.taggedAddresses, mapOf(taggedPort)),
   ServiceWeights: field(({ service }) => service.weights, weights),
-  ServiceMeta: field(({ service }) => service.meta, mapOf(text)),
-  ServicePort: field(({ service }) => service.port, whole),
-  ServiceEnableTagOverride: field(({ service }) => service.enableTagOverride, truth),
+  ServiceMeta: field(({ service }) => service.meta, mapOf(stringType)),
+  ServicePort: field(({ service }) => service.port, integerType),
+  ServiceEnableTagOverride: field(({ service }) => service.enableTagOverride, booleanType),
   ServiceProxy: field(({ service }) => service.proxy, proxy),
   ServiceConnect: field(({ service }) => service.connect, connect),
 });
 
-/** Checks. Their definition cannot be selected, as in Consul. */
-export const checkRow: Kind<Check> = struct({
-  Node: field((row) => row.node, text),
-  CheckID: field((row) => row.checkId, text),
-  Name: field((row) => row.name, text),
-  Status: field((row) => row.status, text),
-  Notes: field((row) => row.notes, text),
-  Output: field((row) => row.output, text),
-  ServiceID: field((row) => row.serviceId, text),
-  ServiceName: field((row) => row.serviceName, text),
-  ServiceTags: field((row) => row.serviceTags, texts),
-  Type: field((row) => row.type, text),
+/** Health checks. As in Consul, the definition is not selectable. */
+export const checkRow: FilterType<Check> = struct({
+  Node: field((row) => row.node, stringType),
+  CheckID: field((row) => row.checkId, stringType),
+  Name: field((row) => row.name, stringType),
+  Status: field((row) => row.status, stringType),
+  Notes: field((row) => row.notes, stringType),
+  Output: field((row) => row.output, stringType),
+  ServiceID: field((row) => row.serviceId, stringType),
+  ServiceName: field((row) => row.serviceName, stringType),
+  ServiceTags: field((row) => row.serviceTags, stringListType),
+  Type: field((row) => row.type, stringType),
 });
 
 /** Rows of `health/service`. */
-export const checkedInstanceRow: Kind<CheckedInstance> = struct({
+export const checkedInstanceRow: FilterType<CheckedInstance> = struct({
   Node: field((row) => row.node, nodeRow),
   Service: field((row) => row.service, serviceRow),
   Checks: field((row) => row.checks, listOf(checkRow)),
 });
 
-/** Rows of `internal/ui/nodes`: no datacenter, as in Consul. */
-export const nodeWithAllRow: Kind<NodeWithAll> = struct({
-  ID: field(({ node }) => node.id, text),
-  Node: field(({ node }) => node.node, text),
-  Address: field(({ node }) => node.address, text),
-  TaggedAddresses: field(({ node }) => node.taggedAddresses, mapOf(text)),
-  Meta: field(({ node }) => node.meta, mapOf(text)),
+/** Rows of `internal/ui/nodes`. As in Consul, they have no datacenter field. */
+export const nodeDetailsRow: FilterType<NodeDetails> = struct({
+  ID: field(({ node }) => node.id, stringType),
+  Node: field(({ node }) => node.node, stringType),
+  Address: field(({ node }) => node.address, stringType),
+  TaggedAddresses: field(({ node }) => node.taggedAddresses, mapOf(stringType)),
+  Meta: field(({ node }) => node.meta, mapOf(stringType)),
   Services: field((row) => row.services, listOf(serviceRow)),
   Checks: field((row) => row.checks, listOf(checkRow)),
 });

@@ -1,11 +1,11 @@
-import { FilterSyntaxFault } from "./fault.ts";
+import { FilterSyntaxError } from "./errors.ts";
 
-/** White space, as messages show it. */
-const BLANKS = "[ \\t\\r\\n]";
+/** The whitespace class as shown in error messages. */
+const WHITESPACE = "[ \\t\\r\\n]";
 
 /**
- * Reads terminals of a text and remembers which were expected at the furthest place that any attempt came to: what a parsing expression
- * grammar says when nothing fits (Ford 2004, and the messages of Consul's parser).
+ * Matches terminals and tracks those expected at the furthest position reached, for PEG-style error
+ * messages (Ford 2004) that match Consul's parser.
  */
 export class Scanner {
   readonly text: string;
@@ -17,43 +17,43 @@ export class Scanner {
     this.text = text;
   }
 
-  /** These very characters. */
-  literal(wanted: string): boolean {
-    if (!this.text.startsWith(wanted, this.at)) return this.#miss(JSON.stringify(wanted));
-    this.at += wanted.length;
+  /** Consumes an exact string. */
+  literal(expected: string): boolean {
+    if (!this.text.startsWith(expected, this.at)) return this.#miss(JSON.stringify(expected));
+    this.at += expected.length;
     return true;
   }
 
-  /** One character that the sticky pattern takes; `shown` is its class in messages. */
-  one(pattern: RegExp, shown: string): boolean {
+  /** Consumes one character that matches the pattern. `label` describes it in error messages. */
+  one(pattern: RegExp, label: string): boolean {
     const char = this.text[this.at];
-    if (char === undefined || !pattern.test(char)) return this.#miss(shown);
+    if (char === undefined || !pattern.test(char)) return this.#miss(label);
     this.at++;
     return true;
   }
 
-  /** As many of them as there are; true when there was any. */
-  many(pattern: RegExp, shown: string): boolean {
+  /** Consumes all consecutive matching characters. Returns whether there were any. */
+  many(pattern: RegExp, label: string): boolean {
     const from = this.at;
-    while (this.one(pattern, shown));
+    while (this.one(pattern, label));
     return this.at > from;
   }
 
-  blanks(): boolean {
-    return this.many(/[ \t\r\n]/, BLANKS);
+  whitespace(): boolean {
+    return this.many(/[ \t\r\n]/, WHITESPACE);
   }
 
   end(): boolean {
     return this.at >= this.text.length || this.#miss("");
   }
 
-  /** What stands between white space and white space. */
+  /** Consumes keywords, each preceded by whitespace. */
   words(...words: readonly string[]): boolean {
-    for (const word of words) if (!this.blanks() || !this.literal(word)) return false;
+    for (const word of words) if (!this.whitespace() || !this.literal(word)) return false;
     return true;
   }
 
-  /** Goes back to where it was when `read` gives nothing. */
+  /** Runs `read` and backtracks if it returns `undefined`. */
   attempt<T>(read: () => T | undefined): T | undefined {
     const from = this.at;
     const found = read();
@@ -61,32 +61,32 @@ export class Scanner {
     return found;
   }
 
-  /** Nothing fits. */
-  noMatch(): FilterSyntaxFault {
-    const terminals = [...this.#expected].filter((shown) => shown !== "").sort();
+  /** Builds the error for input that matches no rule. */
+  noMatch(): FilterSyntaxError {
+    const terminals = [...this.#expected].filter((label) => label !== "").sort();
     if (this.#expected.has("")) terminals.push("EOF");
     const last = terminals.pop() ?? "EOF";
-    return new FilterSyntaxFault(
-      `${this.#place(this.#furthest)}: no match found, expected: ${terminals.length === 0 ? last : `${terminals.join(", ")} or ${last}`}`,
+    return new FilterSyntaxError(
+      `${this.#formatPosition(this.#furthest)}: no match found, expected: ${terminals.length === 0 ? last : `${terminals.join(", ")} or ${last}`}`,
     );
   }
 
-  /** Something fits but is wrong; `rule` is what was being read. */
-  fault(rule: string, reason: string, at = this.at): FilterSyntaxFault {
-    return new FilterSyntaxFault(`${this.#place(at)}: rule ${JSON.stringify(rule)}: ${reason}`);
+  /** Builds the error for invalid input within `rule`. */
+  ruleError(rule: string, reason: string, at = this.at): FilterSyntaxError {
+    return new FilterSyntaxError(`${this.#formatPosition(at)}: rule ${JSON.stringify(rule)}: ${reason}`);
   }
 
-  #miss(shown: string): false {
+  #miss(label: string): false {
     if (this.at > this.#furthest) {
       this.#furthest = this.at;
       this.#expected.clear();
     }
-    if (this.at === this.#furthest) this.#expected.add(shown);
+    if (this.at === this.#furthest) this.#expected.add(label);
     return false;
   }
 
-  /** Line, column in characters and offset in bytes. */
-  #place(at: number): string {
+  /** Formats a position as line, column in characters and offset in bytes. */
+  #formatPosition(at: number): string {
     const before = this.text.slice(0, at);
     const line = before.slice(before.lastIndexOf("\n") + 1);
     return `${before.split("\n").length}:${[...line].length + 1} (${Buffer.byteLength(before)})`;

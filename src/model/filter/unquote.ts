@@ -1,7 +1,10 @@
 const SIMPLE: Readonly<Record<string, string>> = { a: "\x07", b: "\b", f: "\f", n: "\n", r: "\r", t: "\t", v: "\v", "\\": "\\", '"': '"' };
 const ESCAPE = /\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([0-7]{3})|(.)|$)/gs;
 
-/** What stands between quotes or backticks, escapes undone as Go's `strconv.Unquote` does it; `undefined` when an escape is wrong. */
+/**
+ * Unquotes a double-quoted or backquoted literal like Go's `strconv.Unquote`. Returns `undefined`
+ * for an invalid escape.
+ */
 export function unquote(literal: string): string | undefined {
   const inside = literal.slice(1, -1);
   if (literal.startsWith("`")) return inside.replaceAll("\r", "");

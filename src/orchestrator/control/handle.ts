@@ -1,8 +1,8 @@
 import type { EngineRequest, EngineResponse } from "../../model/index.ts";
-import type { OrchestratorContext, OrchestratorPort } from "../../server/index.ts";
-import { answer, type Call, type Handler, type NodePorts, StaleView } from "./call.ts";
-import { EngineFault, failure, notFound, outOfSequence } from "./fault.ts";
-import { fileHandlers } from "./files.ts";
+import type { OrchestratorContext, OrchestratorService } from "../../server/index.ts";
+import { respond, type Call, type Handler, type NodePorts, StaleViewError } from "./call.ts";
+import { SwarmApiError, internalError, notFound, outOfSequence } from "./errors.ts";
+import { createFileHandlers } from "./files.ts";
 import { MAX_ATTEMPTS } from "./limits.ts";
 import { createNetwork } from "./networks/create.ts";
 import { inspectNetwork, listNetworks, pruneNetworks, removeNetwork } from "./networks/read.ts";
@@ -21,10 +21,10 @@ import { explainWhy } from "./why.ts";
 
 const ALL_OPEN: NodePorts = { portFault: () => "" };
 
-const secrets = fileHandlers("secret");
-const configs = fileHandlers("config");
+const secrets = createFileHandlers("secret");
+const configs = createFileHandlers("config");
 
-/** Each path that concerns the cluster. `*` stands for what the path names. */
+/** Handlers by route. `*` matches an object name or ID. */
 export const HANDLERS: Readonly<Record<string, Handler>> = {
   "GET /info": clusterInfo,
   "GET /swarm": inspectSwarm,
@@ -66,35 +66,36 @@ export const HANDLERS: Readonly<Record<string, Handler>> = {
 };
 
 /**
- * Answers requests of Docker's Engine API that concern the cluster. Runs on the leader, one that changes something at a time. Refusals are answers too;
- * throws what keeps the leader from writing (`not-leader`, `unavailable`).
+ * Creates the handler for the Swarm routes of the Docker Engine API. It runs on the leader, with
+ * write requests serialized. API errors are returned as responses; errors that prevent the leader
+ * from writing (`not-leader`, `unavailable`) are thrown.
  */
-export function requestHandler(context: OrchestratorContext, ports: NodePorts = ALL_OPEN): OrchestratorPort["request"] {
-  const kept = { context, ports, taskCounts: new TaskCounts() };
+export function createSwarmRequestHandler(context: OrchestratorContext, ports: NodePorts = ALL_OPEN): OrchestratorService["request"] {
+  const shared = { context, ports, taskCounts: new TaskCounts() };
   return async (request, checkHost) => {
     try {
-      return await handled({ ...kept, checkHost }, request);
+      return await handleWithRetry({ ...shared, checkHost }, request);
     } catch (error) {
-      if (error instanceof EngineFault) return answer(error.status, { message: error.message });
+      if (error instanceof SwarmApiError) return respond(error.status, { message: error.message });
       throw error;
     }
   };
 }
 
-async function handled(kept: Pick<Call, "context" | "ports" | "taskCounts" | "checkHost">, request: EngineRequest): Promise<EngineResponse> {
-  const { handler, id } = find(request);
+async function handleWithRetry(shared: Pick<Call, "context" | "ports" | "taskCounts" | "checkHost">, request: EngineRequest): Promise<EngineResponse> {
+  const { handler, id } = findHandler(request);
   const query = new URLSearchParams(request.query);
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     try {
-      return await handler({ ...kept, view: kept.context.view(), request, query, id });
+      return await handler({ ...shared, view: shared.context.view(), request, query, id });
     } catch (error) {
-      if (!(error instanceof StaleView)) throw error;
+      if (!(error instanceof StaleViewError)) throw error;
     }
   }
   throw outOfSequence();
 }
 
-function find({ method, path }: EngineRequest): { readonly handler: Handler; readonly id: string } {
+function findHandler({ method, path }: EngineRequest): { readonly handler: Handler; readonly id: string } {
   const exact = HANDLERS[`${method} ${path}`];
   if (exact !== undefined) return { handler: exact, id: "" };
   const [, table = "", id = "", ...rest] = path.split("/");
@@ -103,7 +104,7 @@ function find({ method, path }: EngineRequest): { readonly handler: Handler; rea
   try {
     return { handler, id: decodeURIComponent(id) };
   } catch {
-    // a broken escape names nothing
-    throw failure(`invalid URL escape in ${id}`);
+    // Malformed percent-encoding.
+    throw internalError(`invalid URL escape in ${id}`);
   }
 }

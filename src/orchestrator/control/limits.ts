@@ -1,20 +1,32 @@
-/** A specification goes into each task that is made of it, and into the log: what people write has some kilobytes. */
+/**
+ * Maximum spec size. A spec is copied into each task and into the Raft log; typical specs are a few
+ * kilobytes.
+ */
 export const MAX_SPEC_BYTES = 256 * 1024;
 /**
- * More tasks of one service than this for each node are a slip of the finger: engines bear some hundred containers. It is the size of a request, not a promise
- * that so many fit.
+ * Maximum replicas of one service per node, to catch typos: an engine handles a few hundred
+ * containers. This limits the request and does not guarantee capacity.
  */
 export const MAX_REPLICAS_PER_NODE = 1_000;
-/** Times that a request is decided anew because somebody else changed what it was decided on. Planners write often, but not without end. */
+/**
+ * Maximum attempts for a request that conflicts with concurrent writes. The planner writes often,
+ * but in finite bursts.
+ */
 export const MAX_ATTEMPTS = 20;
-/** SwarmKit's: a secret is written to each node that needs it, and kept in memory. */
+/** Matches SwarmKit's limit. A secret is sent to every node that needs it and held in memory. */
 export const MAX_SECRET_BYTES = 500 * 1024;
 export const MAX_CONFIG_BYTES = 1000 * 1024;
-/** Unknown members of a body that are named one by one: more of them have one cause. */
+/**
+ * Maximum number of unknown fields to warn about individually. More than this usually share one
+ * cause.
+ */
 export const MAX_WARNINGS = 10;
-/** Agents whose nodes were removed and that have not joined again. Whoever is forgotten has long been switched off. */
+/**
+ * Maximum number of banned agents to remember. The oldest entries are evicted, as those agents are
+ * likely long gone.
+ */
 export const MAX_REMOVED_AGENTS = 1_000;
-/** Rows of a list that are written as JSON in one step, well within a millisecond. */
+/** Number of list rows serialized per step, which takes well under a millisecond. */
 export const LIST_CHUNK_ROWS = 16;
 /** Slot bindings of removed services that the cluster row holds, about 150 bytes each. */
 export const MAX_RETAINED_BINDINGS = 1_000;

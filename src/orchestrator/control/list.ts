@@ -1,12 +1,15 @@
 import { type JsonValue, writeLargeJson } from "../../lib/util/json.ts";
 import type { EngineResponse } from "../../model/index.ts";
-import { Slices } from "../slices.ts";
-import { answer, type Call } from "./call.ts";
+import { TimeSlicer } from "../time-slicer.ts";
+import { respond, type Call } from "./call.ts";
 import { LIST_CHUNK_ROWS } from "./limits.ts";
 
-/** Answers with the rows that `show` does not leave out. Works in short turns: a hundred thousand rows take seconds, and the leader has heartbeats to send. */
-export async function listAnswer<Row>({ context, request }: Call, rows: readonly Row[], show: (row: Row) => object | undefined): Promise<EngineResponse> {
-  const slices = new Slices(context.platform.clock);
+/**
+ * Responds with the rows for which `show` returns a value. Yields to the event loop regularly,
+ * because 100,000 rows take seconds and the leader must keep sending heartbeats.
+ */
+export async function respondWithList<Row>({ context, request }: Call, rows: readonly Row[], show: (row: Row) => object | undefined): Promise<EngineResponse> {
+  const slices = new TimeSlicer(context.platform.clock);
   const encodes = request.acceptsBytes === true && rows.length > LIST_CHUNK_ROWS;
   const items: object[] = [];
   const chunks: Buffer[] = [];
@@ -16,5 +19,5 @@ export async function listAnswer<Row>({ context, request }: Call, rows: readonly
     else if (shown.length > 0) chunks.push(Buffer.from((chunks.length === 0 ? "[" : ",") + writeLargeJson(shown as JsonValue).slice(1, -1)));
     await slices.next();
   }
-  return answer(200, chunks.length === 0 ? items : Buffer.concat([...chunks, Buffer.from("]")]));
+  return respond(200, chunks.length === 0 ? items : Buffer.concat([...chunks, Buffer.from("]")]));
 }

@@ -2,7 +2,7 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { writeJson } from "../../lib/util/json.ts";
 import type { SwarmChange } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
-import { badRequest } from "./fault.ts";
+import { badRequest } from "./errors.ts";
 import { MAX_SPEC_BYTES } from "./limits.ts";
 
 /**

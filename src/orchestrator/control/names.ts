@@ -1,19 +1,21 @@
 import type { Random } from "../../lib/platform/index.ts";
-import { invalid } from "./fault.ts";
+import { invalid } from "./errors.ts";
 
 const DNS = /^[a-zA-Z0-9](?:[-_]*[A-Za-z0-9]+)*$/;
 const FILE = /^[a-zA-Z0-9]+(?:[a-zA-Z0-9-_.]*[a-zA-Z0-9])?$/;
 const MAX_DNS = 63;
 const MAX_FILE = 64;
 
-/** Names of services and networks are labels of DNS. Throws what SwarmKit says to others. */
+/**
+ * Checks that a service or network name is a valid DNS label. Throws SwarmKit's error otherwise.
+ */
 export function checkDnsName(name: string): void {
   if (name === "") throw invalid("meta: name must be provided");
   if (!DNS.test(name)) throw invalid("name must be valid as a DNS name component");
   if (name.length > MAX_DNS) throw invalid(`name must be ${MAX_DNS} characters or fewer`);
 }
 
-/** Names of secrets and configs may have dots. */
+/** Validates a secret or config name, which may contain dots. */
 export function checkFileName(name: string): void {
   if (name === "") throw invalid("name must be provided");
   if (name.length > MAX_FILE || !FILE.test(name)) {
@@ -21,8 +23,8 @@ export function checkFileName(name: string): void {
   }
 }
 
-const QUALITIES = ["amber", "brisk", "calm", "clear", "cosy", "deep", "eager", "fair", "gentle", "keen", "lively", "mellow", "neat", "quick", "quiet", "sunny"];
-const THINGS = [
+const ADJECTIVES = ["amber", "brisk", "calm", "clear", "cosy", "deep", "eager", "fair", "gentle", "keen", "lively", "mellow", "neat", "quick", "quiet", "sunny"];
+const NOUNS = [
   "anchor",
   "beacon",
   "bridge",
@@ -41,7 +43,7 @@ const THINGS = [
   "reef",
 ];
 
-/** What a service is called that came without a name. */
+/** Generates a name for a service that was created without one. */
 export function randomName(random: Random): string {
-  return `${QUALITIES[random.int(QUALITIES.length)]}_${THINGS[random.int(THINGS.length)]}${random.int(10_000)}`;
+  return `${ADJECTIVES[random.int(ADJECTIVES.length)]}_${NOUNS[random.int(NOUNS.length)]}${random.int(10_000)}`;
 }

@@ -1,13 +1,13 @@
 import { listMissingCapabilities, type NodeRow, type NodeSpec, type SwarmChange } from "../../model/index.ts";
 import { hasLeft, withoutTimes } from "../plan/index.ts";
-import { answer, bodyOf, type Call, EMPTY, type Handler, write } from "./call.ts";
-import { badRequest, failure, outOfSequence, refusal } from "./fault.ts";
-import { beginsWithOneOf, type Filters, filtersOf, hasLabels, isOneOf } from "./filters.ts";
-import { managersOf, nodeJson } from "./json/node.ts";
+import { respond, decodeRequestBody, type Call, EMPTY, type Handler, write } from "./call.ts";
+import { badRequest, internalError, outOfSequence, rpcError } from "./errors.ts";
+import { matchesPrefixFilter, type Filters, parseFilters, hasLabels, matchesFilter } from "./filters.ts";
+import { getManagers, nodeJson } from "./json/node.ts";
 import { MAX_REMOVED_AGENTS } from "./limits.ts";
-import { listAnswer } from "./list.ts";
-import { looseFlag, versionOf } from "./query.ts";
-import { findNode, hostnameOf, rowsOf } from "./references.ts";
+import { respondWithList } from "./list.ts";
+import { parseLenientFlag, parseVersionParam } from "./query.ts";
+import { findNode, getNodeHostname, listRows } from "./references.ts";
 import { nodeSpec } from "./shapes/objects.ts";
 import { tlsJson } from "./swarm.ts";
 
@@ -17,49 +17,49 @@ const AVAILABILITIES = ["active", "pause", "drain"] as const;
 
 /** `GET /nodes`. With `capabilities=1`, which Docker does not have, adds `MissingCapabilities`. */
 export const listNodes: Handler = async (call) => {
-  const filters = new Map(filtersOf(call, FILTERS));
-  filters.set("role", wordsOf(filters, "role", ROLES));
-  filters.set("membership", wordsOf(filters, "membership", ["pending", "accepted"]));
-  const nodes = rowsOf(call.view.nodes).filter(
+  const filters = new Map(parseFilters(call, FILTERS));
+  filters.set("role", parseEnumFilter(filters, "role", ROLES));
+  filters.set("membership", parseEnumFilter(filters, "membership", ["pending", "accepted"]));
+  const nodes = listRows(call.view.nodes).filter(
     (node) =>
-      beginsWithOneOf(filters, "name", hostnameOf(node)) &&
-      beginsWithOneOf(filters, "id", node.id) &&
+      matchesPrefixFilter(filters, "name", getNodeHostname(node)) &&
+      matchesPrefixFilter(filters, "id", node.id) &&
       hasLabels(filters, "label", node.description?.Engine.Labels ?? {}) &&
       hasLabels(filters, "node.label", node.spec.Labels) &&
-      isOneOf(filters, "role", node.spec.Role) &&
-      isOneOf(filters, "membership", "accepted"),
+      matchesFilter(filters, "role", node.spec.Role) &&
+      matchesFilter(filters, "membership", "accepted"),
   );
-  const about = { tls: await tlsOf(call), managers: managersOf(call.context) };
-  if (!looseFlag(call, "capabilities")) return listAnswer(call, nodes, (node) => nodeJson(node, about));
-  return listAnswer(call, nodes, (node) => ({ ...nodeJson(node, about), MissingCapabilities: missingCapabilitiesJson(node) }));
+  const nodeContext = { tls: await getTlsInfo(call), managers: getManagers(call.context) };
+  if (!parseLenientFlag(call, "capabilities")) return respondWithList(call, nodes, (node) => nodeJson(node, nodeContext));
+  return respondWithList(call, nodes, (node) => ({ ...nodeJson(node, nodeContext), MissingCapabilities: missingCapabilitiesJson(node) }));
 };
 
 function missingCapabilitiesJson(node: NodeRow): readonly object[] {
   return listMissingCapabilities(node).map(([Name, { reason }]) => ({ Name, Reason: reason }));
 }
 
-async function tlsOf({ view: { cluster } }: Call): Promise<Readonly<Record<string, string>>> {
+async function getTlsInfo({ view: { cluster } }: Call): Promise<Readonly<Record<string, string>>> {
   return cluster === undefined ? {} : tlsJson(cluster.authority.certificate);
 }
 
-/** Words in any case; others are refused, empty ones ask for nothing. */
-function wordsOf(filters: Filters, name: string, known: readonly string[]): readonly string[] {
+/** Returns a filter's values in lower case. Rejects unknown values and ignores empty ones. */
+function parseEnumFilter(filters: Filters, name: string, known: readonly string[]): readonly string[] {
   return (filters.get(name) ?? []).flatMap((text) => {
     const word = text.toLowerCase();
-    if (word !== "" && !known.includes(word)) throw failure(`Invalid ${name} filter: '${text}'`);
+    if (word !== "" && !known.includes(word)) throw internalError(`Invalid ${name} filter: '${text}'`);
     return word === "" ? [] : [word];
   });
 }
 
 /** `GET /nodes/{id}` */
 export const inspectNode: Handler = async (call) =>
-  answer(200, nodeJson(findNode(call.view, call.id), { tls: await tlsOf(call), managers: managersOf(call.context) }));
+  respond(200, nodeJson(findNode(call.view, call.id), { tls: await getTlsInfo(call), managers: getManagers(call.context) }));
 
 /** `POST /nodes/{id}/update` */
 export const updateNode: Handler = async (call) => {
-  const given = bodyOf(call, nodeSpec);
-  const version = versionOf(call, "node");
-  const spec: NodeSpec = { ...given, Role: oneOf(ROLES, given.Role, "Role"), Availability: oneOf(AVAILABILITIES, given.Availability, "Availability") };
+  const input = decodeRequestBody(call, nodeSpec);
+  const version = parseVersionParam(call, "node");
+  const spec: NodeSpec = { ...input, Role: parseEnum(ROLES, input.Role, "Role"), Availability: parseEnum(AVAILABILITIES, input.Availability, "Availability") };
   const node = findNode(call.view, call.id);
   if (node.spec.Role === "manager" && spec.Role === "worker") checkDemotion(call, node);
   if (version <= (node.changedOn ?? 0) || version < node.createIndex || version > node.modifyIndex) throw outOfSequence();
@@ -69,20 +69,20 @@ export const updateNode: Handler = async (call) => {
   return EMPTY;
 };
 
-function oneOf<W extends string>(words: readonly W[], given: string | undefined, what: string): W {
-  const word = words.find((known) => known === given?.toLowerCase());
-  if (word === undefined) throw badRequest(`invalid ${what}: ${JSON.stringify(given ?? "")}`);
+function parseEnum<W extends string>(words: readonly W[], input: string | undefined, what: string): W {
+  const word = words.find((known) => known === input?.toLowerCase());
+  if (word === undefined) throw badRequest(`invalid ${what}: ${JSON.stringify(input ?? "")}`);
   return word;
 }
 
-/** The last manager stays one, and so do as many as raft needs to decide. */
+/** Rejects a demotion that would remove the last manager or lose the Raft quorum. */
 function checkDemotion({ context, view }: Call, node: NodeRow): void {
-  const managers = rowsOf(view.nodes).filter(({ spec }) => spec.Role === "manager");
-  if (managers.length <= 1) throw refusal("FailedPrecondition", "attempting to demote the last manager of the swarm");
+  const managers = listRows(view.nodes).filter(({ spec }) => spec.Role === "manager");
+  if (managers.length <= 1) throw rpcError("FailedPrecondition", "attempting to demote the last manager of the swarm");
   const voters = context.members().filter(({ voter }) => voter);
   const others = voters.filter(({ id, status }) => id !== node.agentId && status === "alive");
   if (others.length < Math.floor((voters.length - 1) / 2) + 1) {
-    throw refusal("FailedPrecondition", "can't remove member from the raft: this would result in a loss of quorum");
+    throw rpcError("FailedPrecondition", "can't remove member from the raft: this would result in a loss of quorum");
   }
 }
 
@@ -90,20 +90,23 @@ function checkDemotion({ context, view }: Call, node: NodeRow): void {
 export const removeNode: Handler = async (call) => {
   const { context, view } = call;
   const node = findNode(view, call.id);
-  if (node.spec.Role === "manager" && managersOf(context).byAgent.has(node.agentId)) {
-    throw refusal(
+  if (node.spec.Role === "manager" && getManagers(context).byAgent.has(node.agentId)) {
+    throw rpcError(
       "FailedPrecondition",
       `node ${node.id} is a cluster manager and is a member of the raft cluster. It must be demoted to worker before removal`,
     );
   }
-  if (!looseFlag(call, "force") && node.status.state === "ready") throw refusal("FailedPrecondition", `node ${node.id} is not down and can't be removed`);
-  await write(call, { table: "nodes", seen: node.modifyIndex, delete: node.id }, ...banned(call, node));
+  if (!parseLenientFlag(call, "force") && node.status.state === "ready") throw rpcError("FailedPrecondition", `node ${node.id} is not down and can't be removed`);
+  await write(call, { table: "nodes", seen: node.modifyIndex, delete: node.id }, ...banAgent(call, node));
   await context.removeServer(node.agentId);
   return EMPTY;
 };
 
-/** An agent that may still run, or run again, is no node until it joins with a token; one that has left is free to come back as it likes. */
-function banned({ context, view: { cluster } }: Call, node: NodeRow): readonly SwarmChange[] {
+/**
+ * Bans the agent of a removed node until it rejoins with a token, since it may still be running or
+ * may restart. An agent that left gracefully is not banned.
+ */
+function banAgent({ context, view: { cluster } }: Call, node: NodeRow): readonly SwarmChange[] {
   // A node that left may have kept its certificate, so a restricted swarm bans it too.
   if (cluster === undefined || (hasLeft(node) && cluster.restricted !== true)) return [];
   const others = Object.entries(cluster.removedAgents ?? {}).sort(([, a], [, b]) => b - a);

@@ -1,32 +1,38 @@
 import { goQuote } from "../../lib/util/go-quote.ts";
 import type { Call } from "./call.ts";
-import { badRequest } from "./fault.ts";
+import { badRequest } from "./errors.ts";
 
 const TRUE = new Set(["1", "t", "T", "TRUE", "true", "True"]);
 const FALSE = new Set(["0", "f", "F", "FALSE", "false", "False"]);
 
-/** Go's `strconv.ParseBool`; `undefined` where it fails. */
+/** Parses a boolean like Go's `strconv.ParseBool`. Returns `undefined` for invalid input. */
 export function parseBool(text: string): boolean | undefined {
   return TRUE.has(text) ? true : FALSE.has(text) ? false : undefined;
 }
 
-/** A switch of the kind that is on unless it says otherwise: empty, `0`, `no`, `false` and `none` are off. */
-export function looseFlag({ query }: Call, name: string): boolean {
+/**
+ * Parses a lenient boolean parameter: any value except empty, `0`, `no`, `false` and `none` is
+ * true.
+ */
+export function parseLenientFlag({ query }: Call, name: string): boolean {
   return !["", "0", "no", "false", "none"].includes((query.get(name) ?? "").trim().toLowerCase());
 }
 
-/** A switch that is on or off as `parseBool` reads it, and off where it is missing. */
-export function strictFlag({ query }: Call, name: string): boolean {
+/** Parses a boolean parameter with `parseBool`. A missing parameter is false. */
+export function parseStrictFlag({ query }: Call, name: string): boolean {
   const text = query.get(name) ?? "";
   const value = text === "" ? false : parseBool(text);
   if (value === undefined) throw badRequest(`invalid value for ${name}: ${text}: strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`);
   return value;
 }
 
-/** The version of an object that a change was made on. `fault` makes the answer to what is no number. */
-export function versionOf({ query }: Call, what: string): number {
+/**
+ * Parses the `version` parameter, the object version that an update is based on. Throws a 400 error
+ * if it is not a number.
+ */
+export function parseVersionParam({ query }: Call, what: string): number {
   const text = query.get("version") ?? "";
-  const fault = /^\d+$/.test(text) ? (BigInt(text.slice(0, 21)) >= 2n ** 64n ? "value out of range" : undefined) : "invalid syntax";
-  if (fault !== undefined) throw badRequest(`invalid ${what} version '${text}': strconv.ParseUint: parsing ${goQuote(text)}: ${fault}`);
+  const problem = /^\d+$/.test(text) ? (BigInt(text.slice(0, 21)) >= 2n ** 64n ? "value out of range" : undefined) : "invalid syntax";
+  if (problem !== undefined) throw badRequest(`invalid ${what} version '${text}': strconv.ParseUint: parsing ${goQuote(text)}: ${problem}`);
   return Number(text);
 }

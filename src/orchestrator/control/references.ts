@@ -1,22 +1,25 @@
 import type { FrozenTree } from "../../lib/util/cow-tree.ts";
 import type { NetworkRow, NodeRow, ServiceRow, TaskRow } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
-import { badRequest, notFound } from "./fault.ts";
+import { badRequest, notFound } from "./errors.ts";
 
-/** Finds what a user means: a whole id, else a whole name, else the beginning of an id. Throws when there is none, or more than one. */
-export function find<R extends { readonly id: string }>(what: string, rows: FrozenTree<R>, text: string, named: (name: string) => readonly R[]): R {
+/**
+ * Resolves a reference by full ID, then full name, then ID prefix. Throws if there is no match or
+ * more than one.
+ */
+export function resolveReference<R extends { readonly id: string }>(what: string, rows: FrozenTree<R>, text: string, named: (name: string) => readonly R[]): R {
   const row = rows.get(text);
   if (row !== undefined) return row;
   const byName = named(text);
-  const found = byName.length > 0 ? byName : beginningWith(rows, text);
+  const found = byName.length > 0 ? byName : findByIdPrefix(rows, text);
   const [first] = found;
   if (first === undefined) throw notFound(`${what} ${text} not found`);
   if (found.length > 1) throw badRequest(`${what} ${text} is ambiguous (${found.length} matches found)`);
   return first;
 }
 
-/** Rows whose id begins with a text, in the order of ids. */
-export function beginningWith<R>(rows: FrozenTree<R>, text: string): R[] {
+/** Returns the rows with the given ID prefix, ordered by ID. */
+export function findByIdPrefix<R>(rows: FrozenTree<R>, text: string): R[] {
   const found: R[] = [];
   for (const [id, row] of rows.entries(text)) {
     if (!id.startsWith(text)) break;
@@ -26,43 +29,49 @@ export function beginningWith<R>(rows: FrozenTree<R>, text: string): R[] {
 }
 
 export function findService(view: SwarmView, text: string): ServiceRow {
-  return find("service", view.services, text, (name) => {
+  return resolveReference("service", view.services, text, (name) => {
     const row = view.services.get(view.idOf("services", name) ?? "");
     return row?.spec.Name === name ? [row] : [];
   });
 }
 
 export function findNode(view: SwarmView, text: string): NodeRow {
-  return find("node", view.nodes, text, (name) => rowsOf(view.nodes).filter((node) => hostnameOf(node) === name));
+  return resolveReference("node", view.nodes, text, (name) => listRows(view.nodes).filter((node) => getNodeHostname(node) === name));
 }
 
 export function findTask(view: SwarmView, text: string): TaskRow {
-  return find("task", view.tasks, text, (name) => {
-    // a whole name ends with the id
+  return resolveReference("task", view.tasks, text, (name) => {
+    // A full task name ends with the task ID.
     const task = view.tasks.get(name.slice(name.lastIndexOf(".") + 1));
     return task !== undefined && taskName(task) === name ? [task] : [];
   });
 }
 
-/** A node that has not described itself yet goes by the name of its agent. */
-export function hostnameOf(node: NodeRow): string {
+/** Returns the node's hostname, or its agent name if it has not reported a description yet. */
+export function getNodeHostname(node: NodeRow): string {
   return node.description?.Hostname ?? node.agentName;
 }
 
-/** `web.1.ID`; the node's id stands for the number in a global service. */
+/**
+ * Returns the task name, such as `web.1.ID`. Global services use the node ID instead of the slot
+ * number.
+ */
 export function taskName(task: TaskRow): string {
   return `${task.serviceName}.${task.slot > 0 ? task.slot : task.nodeId}.${task.id}`;
 }
 
-export function rowsOf<R>(rows: FrozenTree<R>): R[] {
+export function listRows<R>(rows: FrozenTree<R>): R[] {
   return [...rows.entries("")].map(([, row]) => row);
 }
 
-/** Networks may be named with more than one of one name on old clusters; here names are unique. `undefined`: there is none. */
+/**
+ * Finds a network by ID, name or ID prefix, or returns `undefined`. Unlike in old Docker clusters,
+ * names are unique.
+ */
 export function findNetwork(view: SwarmView, text: string): NetworkRow | undefined {
-  const whole = view.networks.get(text) ?? view.networks.get(view.idOf("networks", text) ?? "");
-  if (whole !== undefined && (whole.id === text || whole.spec.Name === text)) return whole;
-  const found = beginningWith(view.networks, text);
+  const exact = view.networks.get(text) ?? view.networks.get(view.idOf("networks", text) ?? "");
+  if (exact !== undefined && (exact.id === text || exact.spec.Name === text)) return exact;
+  const found = findByIdPrefix(view.networks, text);
   if (found.length > 1) throw badRequest(`network ${text} is ambiguous (${found.length} matches found)`);
   return found[0];
 }

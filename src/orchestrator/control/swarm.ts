@@ -2,12 +2,12 @@ import { createAuthority, crossSign, describeAuthority, formatJoinToken } from "
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { type AuthorityRotation, agentAuthorityOf, type ClusterRow, newSwarmId } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
-import { answer, bodyOf, type Call, EMPTY, type Handler, write } from "./call.ts";
-import { badRequest, failure, outOfSequence } from "./fault.ts";
+import { respond, decodeRequestBody, type Call, EMPTY, type Handler, write } from "./call.ts";
+import { badRequest, internalError, outOfSequence } from "./errors.ts";
 import { metaJson } from "./json/common.ts";
-import { managersOf } from "./json/node.ts";
-import { parseBool, versionOf } from "./query.ts";
-import { rowsOf } from "./references.ts";
+import { getManagers } from "./json/node.ts";
+import { parseBool, parseVersionParam } from "./query.ts";
+import { listRows } from "./references.ts";
 import { swarmSpec } from "./shapes/objects.ts";
 import { completeSpec } from "./swarm-spec.ts";
 
@@ -15,19 +15,21 @@ const UNLOCK_KEY_BYTES = 32;
 
 /** `GET /swarm` */
 export const inspectSwarm: Handler = async ({ view }) => {
-  const cluster = clusterOf(view);
+  const cluster = requireCluster(view);
   const { authority, joinSecrets } = cluster;
   const [Worker, Manager] = [joinSecrets.worker, joinSecrets.manager].map((secret) => formatJoinToken(authority.certificate, secret));
-  return answer(200, { ...(await clusterJson(cluster)), JoinTokens: { Worker, Manager } });
+  return respond(200, { ...(await clusterJson(cluster)), JoinTokens: { Worker, Manager } });
 };
 
-/** What `GET /info` of a manager tells of the cluster. Join tokens are shown by `GET /swarm` alone. */
+/**
+ * Returns the cluster section of a manager's `GET /info`. Join tokens appear only in `GET /swarm`.
+ */
 export const clusterInfo: Handler = async ({ context, view }) => {
-  const nodes = rowsOf(view.nodes);
-  const { byAgent } = managersOf(context);
+  const nodes = listRows(view.nodes);
+  const { byAgent } = getManagers(context);
   const managers = nodes.filter(({ agentId }) => byAgent.has(agentId)).length;
   const warnings = managers === 2 ? { Warnings: [TWO_MANAGERS] } : {};
-  return answer(200, { Nodes: nodes.length, Managers: managers, Cluster: await clusterJson(clusterOf(view)), ...warnings });
+  return respond(200, { Nodes: nodes.length, Managers: managers, Cluster: await clusterJson(requireCluster(view)), ...warnings });
 };
 
 const TWO_MANAGERS = `WARNING: Running Swarm in a two-manager configuration. This configuration provides
@@ -37,12 +39,12 @@ const TWO_MANAGERS = `WARNING: Running Swarm in a two-manager configuration. Thi
 
 /** `POST /swarm/update` */
 export const updateSwarm: Handler = async (call) => {
-  const given = bodyOf(call, swarmSpec);
-  const version = versionOf(call, "swarm");
-  const [newWorker, newManager, newKey] = ["rotateWorkerToken", "rotateManagerToken", "rotateManagerUnlockKey"].map((name) => isAsked(call, name));
-  const current = clusterOf(call.view);
+  const input = decodeRequestBody(call, swarmSpec);
+  const version = parseVersionParam(call, "swarm");
+  const [newWorker, newManager, newKey] = ["rotateWorkerToken", "rotateManagerToken", "rotateManagerUnlockKey"].map((name) => parseFlag(call, name));
+  const current = requireCluster(call.view);
   const { spec: before, modifyIndex, createIndex: _, createdAt: _c, updatedAt: _u, agentAuthority, ...cluster } = current;
-  const spec = completeSpec(given);
+  const spec = completeSpec(input);
   if (version !== modifyIndex) throw outOfSequence();
   const { random, clock } = call.context.platform;
   const rotates = (spec.CAConfig.ForceRotate ?? 0) > (before.CAConfig.ForceRotate ?? 0);
@@ -51,7 +53,7 @@ export const updateSwarm: Handler = async (call) => {
   const put = {
     ...cluster,
     spec,
-    ...(rotates ? await rotated(current, clock.wall()) : agentAuthority === undefined ? {} : { agentAuthority }),
+    ...(rotates ? await rotateCa(current, clock.wall()) : agentAuthority === undefined ? {} : { agentAuthority }),
     joinSecrets: {
       worker: newWorker === true ? newSwarmId(random) : cluster.joinSecrets.worker,
       manager: newManager === true ? newSwarmId(random) : cluster.joinSecrets.manager,
@@ -72,31 +74,34 @@ function newUnlockKey({ request, context }: Call): string {
   return Buffer.from(encoded, "base64").toString("base64");
 }
 
-/** Another authority, which agents believe by the one before it until they have heard of it. */
-async function rotated(cluster: ClusterRow, now: number): Promise<Pick<ClusterRow, "authority"> & { readonly rotation: AuthorityRotation }> {
+/**
+ * Creates a new CA, cross-signed by the old one so that agents trust it before they learn of the
+ * rotation.
+ */
+async function rotateCa(cluster: ClusterRow, now: number): Promise<Pick<ClusterRow, "authority"> & { readonly rotation: AuthorityRotation }> {
   if (cluster.rotation !== undefined)
-    throw failure("rpc error: code = FailedPrecondition desc = The authority is being rotated: wait until all nodes are back, or remove those that are lost");
+    throw internalError("rpc error: code = FailedPrecondition desc = A CA rotation is in progress: wait until all nodes are back, or remove the lost nodes");
   const before = agentAuthorityOf(cluster);
-  // TLS looks for authorities by their names.
+  // TLS looks up CAs by subject name, so each CA needs a distinct name.
   const authority = await createAuthority(`swarm-ca ${now}`, now);
   return { authority, rotation: { former: before.certificate, crossSigned: await crossSign(before, authority, now) } };
 }
 
 /** `GET /swarm/unlockkey` */
 export const unlockKey: Handler = ({ view }) => {
-  const { unlockKey: key } = clusterOf(view);
-  return answer(200, { UnlockKey: key === "" ? "" : `SWMKEY-1-${key.replace(/=+$/, "")}` });
+  const { unlockKey: key } = requireCluster(view);
+  return respond(200, { UnlockKey: key === "" ? "" : `SWMKEY-1-${key.replace(/=+$/, "")}` });
 };
 
-function isAsked({ query }: Call, name: string): boolean {
+function parseFlag({ query }: Call, name: string): boolean {
   const text = query.get(name) ?? "";
   const value = text === "" ? false : parseBool(text);
   if (value === undefined) throw badRequest(`invalid value for ${name}: ${text}`);
   return value;
 }
 
-export function clusterOf({ cluster }: SwarmView): ClusterRow {
-  if (cluster === undefined) throw failure("rpc error: code = Unknown desc = The swarm is being founded. Try again in a moment.");
+export function requireCluster({ cluster }: SwarmView): ClusterRow {
+  if (cluster === undefined) throw internalError("rpc error: code = Unknown desc = The swarm is still initializing. Try again in a moment.");
   return cluster;
 }
 
@@ -113,7 +118,7 @@ async function clusterJson(cluster: ClusterRow): Promise<Readonly<Record<string,
   };
 }
 
-/** The authority that all nodes of a cluster trust. */
+/** Serializes the CA that all nodes of the cluster trust. */
 export async function tlsJson(certificate: string): Promise<Readonly<Record<string, string>>> {
   const { subject, publicKey } = await describeAuthority(certificate);
   return { TrustRoot: certificate, CertIssuerSubject: subject, CertIssuerPublicKey: publicKey };

@@ -1,68 +1,71 @@
 import { TASK_STATES, type TaskRow } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
 import { haveSameWorkload } from "../plan/index.ts";
-import { answer, type Handler } from "./call.ts";
-import { failure } from "./fault.ts";
-import { beginsWithOneOf, type Filters, filtersOf, hasLabels, isOneOf } from "./filters.ts";
+import { respond, type Handler } from "./call.ts";
+import { internalError } from "./errors.ts";
+import { matchesPrefixFilter, type Filters, parseFilters, hasLabels, matchesFilter } from "./filters.ts";
 import { taskJson } from "./json/task.ts";
-import { listAnswer } from "./list.ts";
-import { findNode, findService, findTask, rowsOf, taskName } from "./references.ts";
+import { respondWithList } from "./list.ts";
+import { findNode, findService, findTask, listRows, taskName } from "./references.ts";
 
 const FILTERS = ["name", "id", "label", "service", "node", "desired-state", "runtime", "_up-to-date"];
 
 /** `GET /tasks` */
 export const listTasks: Handler = (call) => {
   const { view } = call;
-  const given = filtersOf(call, FILTERS);
-  const filters = new Map(given);
-  // both are named in any way, and have to be there
-  if (given.has("service"))
+  const rawFilters = parseFilters(call, FILTERS);
+  const filters = new Map(rawFilters);
+  // Services and nodes can be referenced by name or ID, and must exist.
+  if (rawFilters.has("service"))
     filters.set(
       "service",
-      (given.get("service") ?? []).map((text) => findService(view, text).id),
+      (rawFilters.get("service") ?? []).map((text) => findService(view, text).id),
     );
-  if (given.has("node"))
+  if (rawFilters.has("node"))
     filters.set(
       "node",
-      (given.get("node") ?? []).map((text) => findNode(view, text).id),
+      (rawFilters.get("node") ?? []).map((text) => findNode(view, text).id),
     );
-  const states = (given.get("desired-state") ?? []).map((state) => state.toLowerCase()).filter((state) => state !== "");
-  const stranger = states.findIndex((state) => !(TASK_STATES as readonly string[]).includes(state));
-  if (stranger !== -1) throw failure(`Invalid desired-state filter: '${given.get("desired-state")?.[stranger]}'`);
+  const states = (rawFilters.get("desired-state") ?? []).map((state) => state.toLowerCase()).filter((state) => state !== "");
+  const invalidIndex = states.findIndex((state) => !(TASK_STATES as readonly string[]).includes(state));
+  if (invalidIndex !== -1) throw internalError(`Invalid desired-state filter: '${rawFilters.get("desired-state")?.[invalidIndex]}'`);
   filters.set("desired-state", states);
-  return listAnswer(call, candidates(view, filters), (task) => (fits(view, filters, task) ? taskJson(view, task) : undefined));
+  return respondWithList(call, listCandidates(view, filters), (task) => (matchesFilters(view, filters, task) ? taskJson(view, task) : undefined));
 };
 
 /** `GET /tasks/{id}` */
-export const inspectTask: Handler = ({ view, id }) => answer(200, taskJson(view, findTask(view, id)));
+export const inspectTask: Handler = ({ view, id }) => respond(200, taskJson(view, findTask(view, id)));
 
-/** The tasks of the services or nodes asked for are found without looking at all others. */
-function candidates(view: SwarmView, filters: Filters): readonly TaskRow[] {
+/** Returns the candidate tasks, using the service or node index to avoid a full scan. */
+function listCandidates(view: SwarmView, filters: Filters): readonly TaskRow[] {
   const services = filters.get("service") ?? [];
   const nodes = filters.get("node") ?? [];
   if (services.length > 0) return [...new Set(services)].flatMap((id) => view.tasksOfService(id)).sort(byId);
-  return nodes.length > 0 ? [...new Set(nodes)].flatMap((id) => view.tasksOfNode(id)).sort(byId) : rowsOf(view.tasks);
+  return nodes.length > 0 ? [...new Set(nodes)].flatMap((id) => view.tasksOfNode(id)).sort(byId) : listRows(view.tasks);
 }
 
 function byId(a: TaskRow, b: TaskRow): number {
   return a.id < b.id ? -1 : 1;
 }
 
-function fits(view: SwarmView, filters: Filters, task: TaskRow): boolean {
+function matchesFilters(view: SwarmView, filters: Filters, task: TaskRow): boolean {
   return (
-    beginsWithOneOf(filters, "name", taskName(task)) &&
-    beginsWithOneOf(filters, "id", task.id) &&
-    // tasks have no labels of their own
+    matchesPrefixFilter(filters, "name", taskName(task)) &&
+    matchesPrefixFilter(filters, "id", task.id) &&
+    // Tasks have no labels, so match the service's.
     hasLabels(filters, "label", view.services.get(task.serviceId)?.spec.Labels ?? {}) &&
-    isOneOf(filters, "service", task.serviceId) &&
-    isOneOf(filters, "node", task.nodeId) &&
-    isOneOf(filters, "desired-state", task.desiredState) &&
-    isOneOf(filters, "runtime", "container") &&
-    (!filters.has("_up-to-date") || isOneOf(filters, "_up-to-date", String(isUpToDate(view, task))))
+    matchesFilter(filters, "service", task.serviceId) &&
+    matchesFilter(filters, "node", task.nodeId) &&
+    matchesFilter(filters, "desired-state", task.desiredState) &&
+    matchesFilter(filters, "runtime", "container") &&
+    (!filters.has("_up-to-date") || matchesFilter(filters, "_up-to-date", String(isUpToDate(view, task))))
   );
 }
 
-/** The docker command line asks for it when it waits for an update, and after scaling: that makes another specification of the service, but not of its tasks. */
+/**
+ * Implements the `_up-to-date` filter, which the Docker CLI uses while waiting for an update or
+ * scale operation. Scaling changes the service spec but leaves its tasks up to date.
+ */
 function isUpToDate(view: SwarmView, task: TaskRow): boolean {
   const service = view.services.get(task.serviceId);
   if (service === undefined || service.specIndex === task.specIndex) return service !== undefined;

@@ -1,21 +1,21 @@
 import { goJsonTime } from "../../lib/platform/index.ts";
 import type { Explanation, ServiceRow, TaskRow } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
-import { nextRunOf } from "../next-run.ts";
-import { explain, explainPort, type Subject, scheduleOf } from "../plan/index.ts";
-import { Slices } from "../slices.ts";
-import { answer, type Call, type Handler } from "./call.ts";
-import { badRequest, EngineFault, notFound } from "./fault.ts";
-import { findNode, findService, findTask, hostnameOf, rowsOf } from "./references.ts";
+import { getNextRunTime } from "../next-run.ts";
+import { explain, explainPort, type Subject, getJobSchedule } from "../plan/index.ts";
+import { TimeSlicer } from "../time-slicer.ts";
+import { respond, type Call, type Handler } from "./call.ts";
+import { badRequest, SwarmApiError, notFound } from "./errors.ts";
+import { findNode, findService, findTask, getNodeHostname, listRows } from "./references.ts";
 
 const FINDERS: readonly ((view: SwarmView, name: string) => Subject)[] = [
   (view, name) => ({ kind: "service", row: findService(view, name) }),
-  (view, name) => ({ kind: "task", row: ofSlot(view, name) ?? findTask(view, name) }),
+  (view, name) => ({ kind: "task", row: findNewestInSlot(view, name) ?? findTask(view, name) }),
   (view, name) => ({ kind: "node", row: findNode(view, name) }),
 ];
 
-/** The newest task of `web.1`. */
-function ofSlot(view: SwarmView, name: string): TaskRow | undefined {
+/** Returns the newest task in a slot such as `web.1`. */
+function findNewestInSlot(view: SwarmView, name: string): TaskRow | undefined {
   const [, service = "", slot = ""] = /^(.+)\.(\d+)$/.exec(name) ?? [];
   const id = service === "" ? undefined : view.idOf("services", service);
   const tasks = id === undefined ? [] : view.tasksOfService(id).filter((task) => task.slot === Number(slot));
@@ -23,46 +23,50 @@ function ofSlot(view: SwarmView, name: string): TaskRow | undefined {
 }
 
 /**
- * `GET /swarm/why?name=web`: why the tasks of a service or node, or one task, are where they are. With `port=8080`: where a connection to that port of the node that was
- * asked goes; then the name may be left out. Docker has no such request.
+ * Handles `GET /swarm/why?name=web`, a Kvorum extension that explains the placement of a task, or
+ * of all tasks of a service or node. With `port=8080`, it explains how the receiving node routes
+ * connections to that port, and `name` is optional.
  */
 export const explainWhy: Handler = async (call) => {
-  const slices = new Slices(call.context.platform.clock);
-  if (call.query.has("port")) return answer(200, await slices.through(explainedPort(call)));
-  const subject = subjectOf(call);
-  const explained = await slices.through(explain(call.view, subject, call.context.platform.clock.wall()));
-  if (subject.kind !== "service") return answer(200, explained);
-  const more = [...nextRun(call, subject.row), ...closedPorts(call, subject.row)];
-  return answer(200, { ...explained, summary: [explained.summary, ...more].join("; ") });
+  const slices = new TimeSlicer(call.context.platform.clock);
+  if (call.query.has("port")) return respond(200, await slices.drive(explainRequestedPort(call)));
+  const subject = resolveSubject(call);
+  const explained = await slices.drive(explain(call.view, subject, call.context.platform.clock.wall()));
+  if (subject.kind !== "service") return respond(200, explained);
+  const more = [...describeNextRun(call, subject.row), ...describeClosedPorts(call, subject.row)];
+  return respond(200, { ...explained, summary: [explained.summary, ...more].join("; ") });
 };
 
-function nextRun({ context }: Call, service: ServiceRow): readonly string[] {
-  const schedule = scheduleOf(service);
+function describeNextRun({ context }: Call, service: ServiceRow): readonly string[] {
+  const schedule = getJobSchedule(service);
   if (!schedule.scheduled || service.job === undefined) return [];
-  const next = nextRunOf(schedule, context.platform.clock.wall());
-  return [next === undefined ? "its schedule names no time to come" : `the next run begins at ${goJsonTime(next)}`];
+  const next = getNextRunTime(schedule, context.platform.clock.wall());
+  return [next === undefined ? "its schedule has no future runs" : `the next run begins at ${goJsonTime(next)}`];
 }
 
-/** What nodes say of ports that they cannot open. Of many nodes, the first stands for all. */
-function closedPorts({ view, ports }: Call, { endpoint }: ServiceRow): readonly string[] {
-  const nodes = rowsOf(view.nodes);
+/**
+ * Describes the published ports that nodes failed to open. If several nodes failed, only the first
+ * is named.
+ */
+function describeClosedPorts({ view, ports }: Call, { endpoint }: ServiceRow): readonly string[] {
+  const nodes = listRows(view.nodes);
   return endpoint.ports.flatMap(({ PublishedPort, Protocol = "tcp", PublishMode }) => {
     if (PublishMode === "host") return [];
     const closed = nodes.map((node) => ({ node, fault: ports.portFault(node.id, `${PublishedPort}/${Protocol}`) })).filter(({ fault }) => fault !== "");
     const [first] = closed;
     if (first === undefined) return [];
-    const where = closed.length === 1 ? hostnameOf(first.node) : `${closed.length} nodes, such as ${hostnameOf(first.node)}`;
+    const where = closed.length === 1 ? getNodeHostname(first.node) : `${closed.length} nodes, such as ${getNodeHostname(first.node)}`;
     return [`port ${PublishedPort} is closed on ${where}: ${first.fault}`];
   });
 }
 
-function explainedPort({ query, view, request, ports, context }: Call): Generator<void, Explanation> {
+function explainRequestedPort({ query, view, request, ports, context }: Call): Generator<void, Explanation> {
   const name = query.get("name") ?? "";
   const text = query.get("port") ?? "";
   const port = Number(text);
-  if (!/^\d+$/.test(text) || port < 1 || port > 65_535) throw badRequest(`invalid port '${text}': it is a number from 1 to 65535`);
+  if (!/^\d+$/.test(text) || port < 1 || port > 65_535) throw badRequest(`invalid port '${text}': expected a number from 1 to 65535`);
   const service =
-    name === "" ? rowsOf(view.services).find(({ endpoint }) => endpoint.ports.some((one) => one.PublishedPort === port)) : findService(view, name);
+    name === "" ? listRows(view.services).find(({ endpoint }) => endpoint.ports.some((one) => one.PublishedPort === port)) : findService(view, name);
   if (service === undefined) throw notFound(`no service publishes port ${port}`);
   const node = view.nodes.get(request.node);
   return explainPort(view, {
@@ -74,17 +78,20 @@ function explainedPort({ query, view, request, ports, context }: Call): Generato
   });
 }
 
-/** A whole name or id comes before the beginning of an id, a service before a task and a node: `kind=node` asks for the node of the same name. */
-function subjectOf({ query, view }: Call): Subject {
+/**
+ * Resolves `name`. Exact names and IDs take precedence over ID prefixes, and services over tasks
+ * and nodes. `kind` restricts the object type.
+ */
+function resolveSubject({ query, view }: Call): Subject {
   const name = query.get("name") ?? "";
   const kind = query.get("kind") ?? "";
   if (name === "") throw badRequest("name of a service, task or node is missing");
-  if (!["", "service", "task", "node"].includes(kind)) throw badRequest(`invalid kind '${kind}': it is service, task or node`);
+  if (!["", "service", "task", "node"].includes(kind)) throw badRequest(`invalid kind '${kind}': expected service, task or node`);
   const found = FINDERS.flatMap((find) => {
     try {
       return [find(view, name)];
     } catch (error) {
-      if (!(error instanceof EngineFault) || error.status !== 404) throw error;
+      if (!(error instanceof SwarmApiError) || error.status !== 404) throw error;
       return [];
     }
   }).filter((subject) => kind === "" || subject.kind === kind);

@@ -1,11 +1,13 @@
 import { addressText, contains, parseSubnet, type Subnet, sizeOf } from "../../lib/util/subnet.ts";
 import type { NetworkIpam } from "../../model/index.ts";
 
-/** The addresses of one subnet of a network. Each is given again only after all others were. */
+/**
+ * Allocates addresses from one subnet in round-robin order, so a released address is reused last.
+ */
 export class AddressPool {
   readonly version: 4 | 6;
   readonly #subnet: Subnet;
-  /** Places in the subnet that may be given: from the first to before the second. */
+  /** The allocatable offsets in the subnet, from `#from` (inclusive) to `#to` (exclusive). */
   readonly #from: number;
   readonly #to: number;
   readonly #taken = new Set<number>();
@@ -16,20 +18,23 @@ export class AddressPool {
     this.#subnet = subnet;
     const size = Number(sizeOf(subnet));
     const from = Number(range.first - subnet.first);
-    // The first address names the network itself, the last one of IPv4 all that are in it.
+    // Skip the network address and the IPv4 broadcast address.
     this.#from = Math.max(1, from);
     this.#to = Math.min(from + Number(sizeOf(range)), subnet.version === 4 ? size - 1 : size);
     this.#next = this.#from;
     if (gateway !== undefined) this.#taken.add(Number(gateway.first - subnet.first));
   }
 
-  /** `undefined` for one that has no subnet yet. */
+  /** Creates a pool, or returns `undefined` if the config has no subnet yet. */
   static of({ Subnet = "", IPRange = "", Gateway = "" }: NetworkIpam["Config"][number]): AddressPool | undefined {
     const subnet = parseSubnet(Subnet);
     return subnet === undefined ? undefined : new AddressPool(subnet, parseSubnet(IPRange) ?? subnet, parseSubnet(Gateway));
   }
 
-  /** The next free address, with the prefix length; `undefined`: all are taken. */
+  /**
+   * Allocates the next free address, with its prefix length. Returns `undefined` if the pool is
+   * exhausted.
+   */
   take(): string | undefined {
     const count = this.#to - this.#from;
     for (let tries = 0; tries < count && tries <= this.#taken.size; tries++) {
@@ -42,7 +47,10 @@ export class AddressPool {
     return undefined;
   }
 
-  /** Gives this address, without a prefix length, with one; `undefined`: it is taken, or none of these. */
+  /**
+   * Allocates a specific address and returns it with its prefix length. Returns `undefined` if it
+   * is in use or outside the subnet.
+   */
   claim(address: string): string | undefined {
     const one = parseSubnet(address);
     if (one === undefined || !contains(this.#subnet, one)) return undefined;
@@ -52,7 +60,7 @@ export class AddressPool {
     return `${address}/${this.#subnet.bits}`;
   }
 
-  /** Notes an address as taken or free; one of another subnet is none of its business. */
+  /** Marks an address as used or free. Ignores addresses outside the subnet. */
   mark(address: string, taken: boolean): void {
     const one = parseSubnet(address.slice(0, address.lastIndexOf("/")));
     if (one === undefined || !contains(this.#subnet, one)) return;

@@ -1,21 +1,21 @@
 import type { ServiceRow, TaskRow } from "../../model/index.ts";
-import { spreadValues } from "./candidates.ts";
-import { excludedBy } from "./filters.ts";
-import { PLACEMENT_LABEL, VOLUMES_LABEL, wordIn } from "./labels.ts";
-import { needsOf } from "./needs.ts";
+import { getSpreadValues } from "./candidates.ts";
+import { findFailingFilter } from "./filters.ts";
+import { PLACEMENT_LABEL, VOLUMES_LABEL, getNormalizedLabel } from "./labels.ts";
+import { getTaskRequirements } from "./task-requirements.ts";
 import type { Host } from "./node-loads.ts";
 import type { PlanState } from "./plan-state.ts";
 import { isStateful } from "./volumes.ts";
 
-/** A task that would be better off on another node. */
+/** A proposed move of a task to a less loaded node. */
 export interface Move {
   readonly task: TaskRow;
   readonly from: Host;
   readonly to: Host;
 }
 
-/** Why the tasks of a service stay where they are, however full their nodes are; `undefined`: they can be moved. */
-export function fixedBecause(service: ServiceRow): string | undefined {
+/** Returns why a service's tasks cannot be rebalanced, or `undefined` if they can. */
+export function getUnmovableReason(service: ServiceRow): string | undefined {
   const { spec } = service;
   const { Mode, Labels, TaskTemplate, UpdateConfig } = spec;
   if (Mode.Replicated === undefined) return "it is not replicated";
@@ -23,7 +23,7 @@ export function fixedBecause(service: ServiceRow): string | undefined {
   // A stop-first move would interrupt the only task.
   if ((Mode.Replicated.Replicas ?? 1) < 2 && UpdateConfig?.Order !== "start-first") return "it has one task, and is not updated start-first";
   if (isStateful(service)) return "its tasks keep data on their nodes";
-  const isCached = wordIn(spec, VOLUMES_LABEL) === "cache";
+  const isCached = getNormalizedLabel(spec, VOLUMES_LABEL) === "cache";
   const writes = (TaskTemplate.ContainerSpec?.Mounts ?? []).some(
     ({ Type, ReadOnly }) => ((Type === "volume" && !isCached) || Type === "bind") && ReadOnly !== true,
   );
@@ -31,59 +31,60 @@ export function fixedBecause(service: ServiceRow): string | undefined {
 }
 
 /**
- * The move that makes a service more even: from its fullest node to the emptiest one that the task fits on. With `all`, moves count too that only even out how many
- * tasks of any service nodes have. Each makes the whole more even, so that they come to an end.
+ * Returns the best rebalancing move: from the service's most loaded node to the least loaded node
+ * that fits the task. With `all`, also considers moves that only balance the total task count.
+ * Every move strictly improves the balance, so rebalancing terminates.
  */
-export function bestMove(
+export function findBestMove(
   service: ServiceRow,
   tasks: readonly TaskRow[],
   { planState, all }: { readonly planState: PlanState; readonly all: boolean },
 ): Move | undefined {
   const [first] = tasks;
   if (first === undefined) return undefined;
-  const needs = needsOf(first, planState);
-  const place = placer(service, planState);
+  const needs = getTaskRequirements(first, planState);
+  const getLoad = createLoadCalculator(service, planState);
   const byNode = new Map(tasks.map((task) => [task.nodeId, task]));
-  let from: Place | undefined;
-  let to: Place | undefined;
+  let from: HostLoad | undefined;
+  let to: HostLoad | undefined;
   for (const host of planState.nodeLoads.hosts()) {
-    const here = place(host);
+    const here = getLoad(host);
     if (byNode.has(host.node.id) && (from === undefined || compare(here, from) > 0)) from = here;
-    if ((to === undefined || compare(here, to) < 0) && excludedBy(host, needs) === undefined) to = here;
+    if ((to === undefined || compare(here, to) < 0) && findFailingFilter(host, needs) === undefined) to = here;
   }
   const task = byNode.get(from?.host.node.id ?? "");
   if (from === undefined || to === undefined || task === undefined || !improves(from, to, all)) return undefined;
   return { task, from: from.host, to: to.host };
 }
 
-interface Place {
+interface HostLoad {
   readonly host: Host;
-  /** Tasks of the service in each branch of its placement preferences that the node is in, with the branch. */
+  /** For each placement preference level, the node's branch and the service's task count in it. */
   readonly branches: readonly (readonly [branch: string, tasks: number])[];
-  /** Tasks of the service, and of all services. */
+  /** Task counts on the node: for this service, and for all services. */
   readonly own: number;
   readonly all: number;
 }
 
-function placer({ id, spec }: ServiceRow, { nodeLoads }: PlanState): (host: Host) => Place {
+function createLoadCalculator({ id, spec }: ServiceRow, { nodeLoads }: PlanState): (host: Host) => HostLoad {
   const preferences = spec.TaskTemplate.Placement?.Preferences ?? [];
-  const branchesOf = ({ node }: Host): readonly string[] => {
-    const values = spreadValues(node, preferences);
+  const listBranches = ({ node }: Host): readonly string[] => {
+    const values = getSpreadValues(node, preferences);
     return values.map((_, at) => values.slice(0, at + 1).join("\0"));
   };
   const counts = new Map<string, number>();
   if (preferences.length > 0) {
-    for (const host of nodeLoads.hosts()) for (const branch of branchesOf(host)) counts.set(branch, (counts.get(branch) ?? 0) + host.tasksOf(id));
+    for (const host of nodeLoads.hosts()) for (const branch of listBranches(host)) counts.set(branch, (counts.get(branch) ?? 0) + host.countTasks(id));
   }
   return (host) => ({
     host,
-    branches: preferences.length === 0 ? [] : branchesOf(host).map((branch) => [branch, counts.get(branch) ?? 0]),
-    own: host.tasksOf(id),
+    branches: preferences.length === 0 ? [] : listBranches(host).map((branch) => [branch, counts.get(branch) ?? 0]),
+    own: host.countTasks(id),
     all: host.tasks,
   });
 }
 
-function compare(a: Place, b: Place): number {
+function compare(a: HostLoad, b: HostLoad): number {
   for (const [at, [, tasks]] of a.branches.entries()) {
     const difference = tasks - (b.branches[at]?.[1] ?? 0);
     if (difference !== 0) return difference;
@@ -91,11 +92,11 @@ function compare(a: Place, b: Place): number {
   return a.own - b.own || a.all - b.all;
 }
 
-function improves(from: Place, to: Place, all: boolean): boolean {
+function improves(from: HostLoad, to: HostLoad, all: boolean): boolean {
   const differences = from.branches.flatMap(([branch, tasks], at) => (to.branches[at]?.[0] === branch ? [] : [tasks - (to.branches[at]?.[1] ?? 0)]));
   for (const difference of [...differences, from.own - to.own]) {
     if (difference >= 2) return true;
-    // One more here than there would be one more there than here.
+    // Moving a task would only create an imbalance in the other direction.
     if (difference < 1) return false;
   }
   return all && from.all - to.all >= 2;

@@ -15,21 +15,21 @@ interface CandidateOptions {
 
 interface Candidate extends HeapItem {
   readonly host: Host;
-  /** Comes after all others. */
+  /** Whether the node is ranked below all others. */
   readonly last: boolean;
   score: number;
   tieBreak: number;
-  /** The branches it is on, from the root. */
+  /** The node's path in the spread tree, from the root. */
   readonly path: readonly Branch[];
 }
 
-/** Nodes that share the values of the labels that tasks are spread over. */
+/** A group of nodes with the same values for the spread labels. */
 class Branch {
-  /** Tasks of the service, on nodes that fit and others. */
+  /** Number of the service's tasks in this branch, including those on ineligible nodes. */
   tasks = 0;
   readonly children = new Map<string, Branch>();
   readonly candidates = new Heap(isBetter);
-  /** Candidates in it and below. */
+  /** Number of candidates in this subtree. */
   size = 0;
 }
 
@@ -38,38 +38,44 @@ function isBetter(a: Candidate, b: Candidate): boolean {
   return a.score === b.score ? a.tieBreak < b.tieBreak : a.score < b.score;
 }
 
-/** The nodes that a group of like tasks can go to. Gives the best one first, and keeps the order while tasks are placed. */
+/**
+ * A priority queue of the eligible nodes for a group of identical tasks. The order is updated as
+ * tasks are placed.
+ */
 export class Candidates {
-  /** Nodes that fitted at the beginning. */
+  /** Number of nodes that were eligible initially. */
   readonly count: number;
   readonly #options: CandidateOptions;
   readonly #root: Branch;
-  /** The way to a node when tasks are spread over no label. */
-  readonly #trunk: readonly Branch[];
+  /** The path shared by all nodes when there are no spread preferences. */
+  readonly #rootPath: readonly Branch[];
 
   constructor(hosts: Iterable<Host>, options: CandidateOptions) {
     this.#options = options;
     this.#root = new Branch();
-    this.#trunk = [this.#root];
+    this.#rootPath = [this.#root];
     for (const host of hosts) {
-      const path = this.#pathOf(host.node);
-      if (path !== this.#trunk) for (const branch of path) branch.tasks += host.tasksOf(options.serviceId);
+      const path = this.#getPath(host.node);
+      if (path !== this.#rootPath) for (const branch of path) branch.tasks += host.countTasks(options.serviceId);
       if (options.fits(host)) this.#add({ host, last: options.failures(host.node.id) || options.isSilent(host.node), score: 0, tieBreak: 0, path, heapAt: -1 });
     }
     this.count = this.#root.size;
   }
 
-  /** The best node for a task of this slot; `place` has to put it there at once. Gives `false` when there is none. */
+  /**
+   * Picks the best node for a slot and calls `place`, which must assign the task synchronously.
+   * Returns `false` if no node is eligible.
+   */
   place(slot: number, place: (host: Host) => void): boolean {
-    const passedOver: Candidate[] = [];
+    const skipped: Candidate[] = [];
     let found = this.#take();
-    // One that just failed the last task of the slot is used only when there is no other.
+    // Use a node on which this slot's previous task just failed only as a last resort.
     while (found !== undefined && this.#options.failures(found.host.node.id, slot)) {
-      passedOver.push(found);
+      skipped.push(found);
       found = this.#take();
     }
-    const chosen = found ?? passedOver.shift();
-    for (const candidate of passedOver) this.#add(candidate);
+    const chosen = found ?? skipped.shift();
+    for (const candidate of skipped) this.#add(candidate);
     if (chosen === undefined) return false;
     place(chosen.host);
     for (const branch of chosen.path) branch.tasks += 1;
@@ -97,11 +103,11 @@ export class Candidates {
     return candidate;
   }
 
-  #pathOf(node: NodeRow): readonly Branch[] {
-    if (this.#options.preferences.length === 0) return this.#trunk;
+  #getPath(node: NodeRow): readonly Branch[] {
+    if (this.#options.preferences.length === 0) return this.#rootPath;
     const path = [this.#root];
     let branch = this.#root;
-    for (const value of spreadValues(node, this.#options.preferences)) {
+    for (const value of getSpreadValues(node, this.#options.preferences)) {
       const next = branch.children.get(value) ?? new Branch();
       branch.children.set(value, next);
       path.push(next);
@@ -111,13 +117,16 @@ export class Candidates {
   }
 }
 
-/** The values by which a node is in one branch or another. */
-export function spreadValues(node: NodeRow, preferences: NonNullable<Placement["Preferences"]>): readonly string[] {
-  return preferences.flatMap(({ Spread }) => (Spread === undefined ? [] : [labelOf(node, Spread.SpreadDescriptor)]));
+/** Returns the node's label value for each spread preference. */
+export function getSpreadValues(node: NodeRow, preferences: NonNullable<Placement["Preferences"]>): readonly string[] {
+  return preferences.flatMap(({ Spread }) => (Spread === undefined ? [] : [getLabelValue(node, Spread.SpreadDescriptor)]));
 }
 
-/** Of `node.labels.zone` or `engine.labels.rack`; a label that is missing is one more value. */
-function labelOf({ spec, description }: NodeRow, descriptor: string): string {
+/**
+ * Resolves a descriptor such as `node.labels.zone` or `engine.labels.rack`. A missing label counts
+ * as the empty value.
+ */
+function getLabelValue({ spec, description }: NodeRow, descriptor: string): string {
   const [owner, , ...name] = descriptor.split(".");
   const labels = owner?.toLowerCase() === "node" ? spec.Labels : description?.Engine.Labels;
   return labels?.[name.join(".")] ?? "";

@@ -4,11 +4,14 @@ import { type Constraint, parseConstraint } from "./constraint.ts";
 
 export type NodeTest = (node: NodeRow) => boolean;
 
-/** Whether a node meets all constraints. One that cannot be read or asks for something unknown is met by none. */
-export function constraintTest(constraints: readonly string[] = []): NodeTest {
+/**
+ * Builds a predicate that tests a node against all constraints. An invalid constraint or unknown
+ * key matches no node.
+ */
+export function compileConstraints(constraints: readonly string[] = []): NodeTest {
   const tests = constraints.map((text): NodeTest => {
     const constraint = parseConstraint(text);
-    return "fault" in constraint ? () => false : testOf(constraint);
+    return "fault" in constraint ? () => false : compileConstraint(constraint);
   });
   return (node) => tests.every((test) => test(node));
 }
@@ -16,13 +19,13 @@ export function constraintTest(constraints: readonly string[] = []): NodeTest {
 const NODE_LABEL = "node.labels.";
 const ENGINE_LABEL = "engine.labels.";
 
-function testOf({ key, equal, value }: Constraint): NodeTest {
-  // Values are compared without case, names of labels with it.
-  const wanted = value.toLowerCase();
+function compileConstraint({ key, equal, value }: Constraint): NodeTest {
+  // Values are case-insensitive; label names are case-sensitive.
+  const expected = value.toLowerCase();
   const is =
     (actual: (node: NodeRow) => string | undefined): NodeTest =>
     (node) =>
-      ((actual(node) ?? "").toLowerCase() === wanted) === equal;
+      ((actual(node) ?? "").toLowerCase() === expected) === equal;
   const name = key.toLowerCase();
   const label = key.slice((name.startsWith(NODE_LABEL) ? NODE_LABEL : ENGINE_LABEL).length);
   if (name.startsWith(NODE_LABEL)) return is(({ spec }) => spec.Labels[label]);
@@ -39,14 +42,14 @@ function testOf({ key, equal, value }: Constraint): NodeTest {
     case "node.platform.arch":
       return is(({ description }) => description?.Platform.Architecture);
     case "node.ip":
-      return ({ status }) => isWithin(status.address, wanted) === equal;
+      return ({ status }) => isWithin(status.address, expected) === equal;
     default:
       return () => false;
   }
 }
 
-/** Whether an address is the one named, or of the network named as `10.1.0.0/16`. */
-function isWithin(address: string, wanted: string): boolean {
-  const [one, range] = [parseSubnet(address), parseSubnet(wanted)];
+/** Returns whether an address equals the given IP or is in the given CIDR range. */
+function isWithin(address: string, expected: string): boolean {
+  const [one, range] = [parseSubnet(address), parseSubnet(expected)];
   return one !== undefined && range !== undefined && contains(range, one);
 }

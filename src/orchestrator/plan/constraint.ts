@@ -1,4 +1,4 @@
-/** `node.labels.disk==ssd`: what a node has to be, or must not be, for a task to go there. */
+/** A placement constraint, such as `node.labels.disk==ssd`. */
 export interface Constraint {
   readonly key: string;
   readonly equal: boolean;
@@ -6,11 +6,11 @@ export interface Constraint {
 }
 
 const KEY = /^[a-z_][a-z0-9\-_.]+$/i;
-/** Room is left for operators to come, such as `<` and `~`. */
+/** Excludes characters reserved for future operators, such as `<` and `~`. */
 const VALUE = /^[a-z0-9:\-_\s.*()?+[\]\\^$|/]+$/i;
 const OPERATORS = ["==", "!="] as const;
 
-/** Reads one constraint; `fault` says in Docker's words what is wrong with it. */
+/** Parses a constraint. If it is invalid, `fault` holds Docker's error message. */
 export function parseConstraint(text: string): Constraint | { readonly fault: string } {
   const operator = OPERATORS.find((known) => text.includes(known));
   if (operator === undefined) return { fault: `constraint expected one operator from ${OPERATORS.join(", ")}` };

@@ -1,47 +1,56 @@
 import type { NodeRow, ServiceRow, SwarmChange, TaskReasonBy, TaskRow } from "../../model/index.ts";
-import { type Fitness, FitnessTests } from "./fitness.ts";
+import { type Fitness, FitnessChecker } from "./fitness.ts";
 import type { PlanState } from "./plan-state.ts";
-import { type ServiceTasks, type Slot, type SlotKey, slotOf } from "./service-tasks.ts";
+import { type ServiceTasks, type Slot, type SlotKey, getSlotKey } from "./service-tasks.ts";
 import { SpecMatcher } from "./spec-matcher.ts";
 import { isRunning } from "./states.ts";
 
-/** What a planner is told from outside. */
+/** The planner's external inputs. */
 export interface PlanContext {
-  /** By the wall clock, milliseconds since 1970. */
+  /** Wall-clock time in Unix milliseconds. */
   readonly now: number;
-  /** Index of the store that is looked at. */
+  /** The store index that the plan is based on. */
   readonly index: number;
-  /** Tasks kept in each slot; below 0: all. */
+  /** Number of tasks retained per slot. A negative value retains all. */
   readonly taskHistory: number;
-  /** Agents that may be lost, though their nodes are still ready: tasks go there when they fit nowhere else. */
+  /**
+   * Returns agents that may have failed although their nodes are still ready. They get tasks only
+   * as a last resort.
+   */
   silentAgents(): ReadonlySet<string>;
   newId(): string;
-  /** When a scheduled job is due for the first time after another time; `undefined`: never, or nobody can read its schedule. */
+  /**
+   * Returns a scheduled job's first run time after `after`, or `undefined` if there is none or the
+   * schedule is invalid.
+   */
   nextRun(schedule: { readonly expression: string; readonly timeZone: string }, after: number): number | undefined;
 }
 
 interface StopReason {
   readonly by: TaskReasonBy;
   readonly message: string;
-  /** It shall leave no trace. */
+  /** Deletes the task once it has stopped, instead of keeping it as history. */
   readonly remove?: boolean;
 }
 
-/** One service and its tasks while they are planned: planners change them one after the other, and what came of it is written in one batch. */
+/**
+ * A working copy of one service and its tasks. Planning steps modify it in sequence, and the result
+ * is written as one batch.
+ */
 export class Draft {
   readonly context: PlanContext;
   readonly planState: PlanState;
   #service: ServiceRow;
   #specMatcher: SpecMatcher;
-  #standings: FitnessTests;
+  #fitness: FitnessChecker;
   readonly #serviceBefore: ServiceRow;
   readonly #slots: Map<SlotKey, Slot>;
-  /** Slots in which there may be something to do. */
+  /** Slots that may need work. */
   readonly #open = new Set<SlotKey>();
   readonly #touched = new Map<string, TaskRow>();
   readonly #deleted: TaskRow[] = [];
   #areSettledCurrent = true;
-  #lookAgainAt = Number.POSITIVE_INFINITY;
+  #replanAt = Number.POSITIVE_INFINITY;
 
   constructor(context: PlanContext, planState: PlanState, service: ServiceRow, tasks: ServiceTasks) {
     this.context = context;
@@ -49,7 +58,7 @@ export class Draft {
     this.#service = service;
     this.#serviceBefore = service;
     this.#specMatcher = new SpecMatcher(service, planState.nodeLoads);
-    this.#standings = new FitnessTests(service, planState.nodeLoads);
+    this.#fitness = new FitnessChecker(service, planState.nodeLoads);
     this.#slots = new Map(tasks.slots);
     for (const key of tasks.dirty) {
       const slot = this.slot(key);
@@ -63,25 +72,26 @@ export class Draft {
     return this.#service;
   }
 
-  /** All slots as they are now: planners change them while they go through. */
+  /** Returns a snapshot of all slots, so that callers can modify the draft while iterating. */
   slots(): readonly (readonly [SlotKey, Slot])[] {
     return [...this.#slots];
   }
 
   /**
-   * The same without those that are settled: one task, which runs, is to run and may stay where it is. Of thousands of slots these are nearly all, and only who compares
-   * tasks with the specification, or counts them, has to look there.
+   * Returns the slots that are not settled. A settled slot has exactly one task, which is running,
+   * wanted and on a suitable node. Nearly all slots are settled, and they matter only for counting
+   * tasks or comparing them with the spec.
    */
   openSlots(): readonly (readonly [SlotKey, Slot])[] {
     return [...this.#open].map((key) => [key, this.slot(key)]);
   }
 
-  /** How many slots are settled. */
+  /** The number of settled slots. */
   get settled(): number {
     return this.#slots.size - this.#open.size;
   }
 
-  /** Whether all settled slots are known to have a task of the present specification. */
+  /** Whether every settled slot is known to run the current spec. */
   get areSettledCurrent(): boolean {
     return this.#areSettledCurrent && this.#service === this.#serviceBefore;
   }
@@ -90,21 +100,21 @@ export class Draft {
     return this.#slots.get(key) ?? [];
   }
 
-  /** A task as it is now; `undefined`: it was deleted. */
+  /** Returns the draft's version of a task, or `undefined` if it was deleted. */
   task({ id, slot, nodeId }: TaskRow): TaskRow | undefined {
-    return this.slot(slotOf({ slot, nodeId })).find((task) => task.id === id);
+    return this.slot(getSlotKey({ slot, nodeId })).find((task) => task.id === id);
   }
 
-  /** When this service has to be planned again although nothing has changed; infinite: never. */
-  get lookAgainAt(): number {
-    return this.#lookAgainAt;
+  /** When to replan this service even if nothing changes, or infinity for never. */
+  get replanAt(): number {
+    return this.#replanAt;
   }
 
-  lookAgain(at: number): void {
-    this.#lookAgainAt = Math.min(this.#lookAgainAt, Math.max(at, this.context.now + 1));
+  scheduleReplan(at: number): void {
+    this.#replanAt = Math.min(this.#replanAt, Math.max(at, this.context.now + 1));
   }
 
-  /** Whether a task is what the service's present specification asks for. */
+  /** Returns whether a task matches the service's current spec. */
   isCurrent(task: TaskRow): boolean {
     return this.#specMatcher.has(task);
   }
@@ -112,21 +122,21 @@ export class Draft {
   /** Returns a node's row, or `undefined` if the node was removed. */
   readonly findNode = (nodeId: string): NodeRow | undefined => this.planState.nodeLoads.host(nodeId)?.node;
 
-  /** How a task stands with its node. */
-  standing(task: TaskRow): Fitness {
-    return this.#standings.of(task);
+  /** Returns whether a task can stay on its node. */
+  getFitness(task: TaskRow): Fitness {
+    return this.#fitness.of(task);
   }
 
   changeService(changes: Partial<ServiceRow>): void {
     this.#service = { ...this.#service, ...changes };
     this.#specMatcher = new SpecMatcher(this.#service, this.planState.nodeLoads);
-    this.#standings = new FitnessTests(this.#service, this.planState.nodeLoads);
+    this.#fitness = new FitnessChecker(this.#service, this.planState.nodeLoads);
     this.planState.putService(this.#service.id, this.#service);
   }
 
-  /** Adds a task as the newest of its slot, or puts another row in the place of the one with its id. */
+  /** Adds a task as the newest in its slot, or replaces the task with the same ID. */
   put(task: TaskRow): void {
-    const key = slotOf(task);
+    const key = getSlotKey(task);
     const list = this.slot(key);
     const at = list.findIndex(({ id }) => id === task.id);
     this.#slots.set(key, at === -1 ? [task, ...list] : list.with(at, task));
@@ -135,7 +145,7 @@ export class Draft {
     this.planState.putTask(task.id, task);
   }
 
-  /** Tells a task to stop. */
+  /** Sets a task's desired state to `shutdown` or `remove`. */
   stop(task: TaskRow, { by, message, remove = false }: StopReason): void {
     const desiredState = remove ? "remove" : "shutdown";
     const { now, index } = this.context;
@@ -143,24 +153,24 @@ export class Draft {
   }
 
   delete(task: TaskRow): void {
-    const key = slotOf(task);
+    const key = getSlotKey(task);
     const rest = this.slot(key).filter(({ id }) => id !== task.id);
     if (rest.length === 0) this.#slots.delete(key);
     else this.#slots.set(key, rest);
     if (rest.length === 0) this.#open.delete(key);
     else this.#open.add(key);
     this.#touched.delete(task.id);
-    // One that was made in this plan is not in the store.
+    // A task created in this plan is not in the store yet.
     if (task.modifyIndex !== 0) this.#deleted.push(task);
     this.planState.putTask(task.id, undefined);
   }
 
   #isSettled([task, ...others]: Slot): boolean {
     if (task === undefined || others.length > 0 || task.jobIteration !== undefined) return false;
-    return task.desiredState === "running" && isRunning(task) && this.standing(task).kind === "good";
+    return task.desiredState === "running" && isRunning(task) && this.getFitness(task).kind === "good";
   }
 
-  /** What has to be written, each change guarded by the version the plan was made on. */
+  /** Returns the changes to write, each conditional on the version that was planned against. */
   changes(): readonly SwarmChange[] {
     const changes: SwarmChange[] = [];
     if (this.#service !== this.#serviceBefore) changes.push({ table: "services", seen: this.#service.modifyIndex, put: withoutTimes(this.#service) });
@@ -172,8 +182,8 @@ export class Draft {
 
 type Times = "createIndex" | "modifyIndex" | "createdAt" | "updatedAt";
 
-/** A row as it is written: the store sets indexes and times. */
+/** Strips the indexes and timestamps from a row, since the store sets them on write. */
 export function withoutTimes<T extends { readonly [K in Times]: number }>(row: T): Omit<T, Times> {
-  const { createIndex: _made, modifyIndex: _changed, createdAt: _madeAt, updatedAt: _changedAt, ...rest } = row;
+  const { createIndex: _createIndex, modifyIndex: _modifyIndex, createdAt: _createdAt, updatedAt: _updatedAt, ...rest } = row;
   return rest;
 }

@@ -1,81 +1,87 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import type { NetworkAttachmentConfig, PortConfig, ServiceEndpoint, ServiceRow, TaskNetwork, TaskRow, TaskSpec } from "../../model/index.ts";
 import type { Draft } from "./draft.ts";
-import { portKey } from "./ports.ts";
+import { portKey } from "./published-ports.ts";
 
-const NOTHING: ServiceEndpoint = { spec: {}, ports: [], virtualIps: [] };
+const EMPTY_ENDPOINT: ServiceEndpoint = { spec: {}, ports: [], virtualIps: [] };
 
-/** Gives a service the published ports and virtual addresses that it asks for and does not have yet. */
+/** Allocates the published ports and virtual IPs that a service is missing. */
 export function planEndpoint(draft: Draft): void {
   const { service } = draft;
   const { EndpointSpec = {} } = service.spec;
   const ports = EndpointSpec.Ports ?? [];
-  const networks = EndpointSpec.Mode === "dnsrr" ? [] : networksOf(draft);
+  const networks = EndpointSpec.Mode === "dnsrr" ? [] : listVipNetworks(draft);
   if (ports.length === 0 && networks.length === 0) {
-    if (!deepEqual(service.endpoint, NOTHING)) draft.changeService({ endpoint: NOTHING });
+    if (!deepEqual(service.endpoint, EMPTY_ENDPOINT)) draft.changeService({ endpoint: EMPTY_ENDPOINT });
     return;
   }
   const virtualIps = networks.flatMap((networkId) => {
-    const own = service.endpoint.virtualIps.find((other) => other.networkId === networkId);
-    if (own !== undefined) return [own];
-    return virtualAddress(draft, networkId);
+    const existing = service.endpoint.virtualIps.find((other) => other.networkId === networkId);
+    if (existing !== undefined) return [existing];
+    return allocateVirtualIp(draft, networkId);
   });
-  const endpoint = { spec: EndpointSpec, ports: publish(draft, ports), virtualIps };
+  const endpoint = { spec: EndpointSpec, ports: assignPorts(draft, ports), virtualIps };
   if (!deepEqual(endpoint, service.endpoint)) draft.changeService({ endpoint });
 }
 
-/** One of IPv4 where the network has such: IPv6 is for the tasks alone, as in Swarm. */
-function virtualAddress({ planState }: Draft, networkId: string): ServiceEndpoint["virtualIps"] {
-  const given = planState.networks.give(networkId);
-  if ("fault" in given) return [];
-  const address = given.addresses.find((one) => !one.includes(":")) ?? given.addresses[0];
+/** Allocates a virtual IP, preferring IPv4. As in Swarm, IPv6 addresses are only for tasks. */
+function allocateVirtualIp({ planState }: Draft, networkId: string): ServiceEndpoint["virtualIps"] {
+  const allocation = planState.networks.allocate(networkId);
+  if ("fault" in allocation) return [];
+  const address = allocation.addresses.find((one) => !one.includes(":")) ?? allocation.addresses[0];
   planState.networks.mark(
     networkId,
-    given.addresses.filter((one) => one !== address),
+    allocation.addresses.filter((one) => one !== address),
     false,
   );
   return address === undefined ? [] : [{ networkId, address }];
 }
 
-/** Those on which a service has an address of its own. Its tasks need none on that of published ports. */
-function networksOf({ service, planState }: Draft): readonly string[] {
+/**
+ * Returns the networks on which the service needs a virtual IP. Its tasks need no address on the
+ * ingress network.
+ */
+function listVipNetworks({ service, planState }: Draft): readonly string[] {
   const { ingress } = planState.networks;
   const published = (service.spec.EndpointSpec?.Ports ?? []).some(({ PublishMode }) => PublishMode !== "host");
-  return [...(published && ingress !== undefined ? [ingress] : []), ...attachmentsOf(service.spec.TaskTemplate, service).map(({ Target = "" }) => Target)];
+  return [...(published && ingress !== undefined ? [ingress] : []), ...getAttachments(service.spec.TaskTemplate, service).map(({ Target = "" }) => Target)];
 }
 
-/** What was chosen before stays. */
-function publish({ service, planState }: Draft, ports: readonly PortConfig[]): readonly PortConfig[] {
+/** Assigns published port numbers, keeping earlier assignments. */
+function assignPorts({ service, planState }: Draft, ports: readonly PortConfig[]): readonly PortConfig[] {
   const taken = new Set(ports.map(portKey));
   return ports.map((port) => {
     if ((port.PublishedPort ?? 0) !== 0 || port.PublishMode === "host") return port;
-    const own = service.endpoint.ports.find(
+    const existing = service.endpoint.ports.find(
       (other) => other.PublishMode !== "host" && other.TargetPort === port.TargetPort && other.Protocol === port.Protocol,
     );
-    const mine = own !== undefined && !taken.has(portKey(own)) ? own.PublishedPort : planState.ports.free(port, taken);
-    const published = mine === undefined ? port : { ...port, PublishedPort: mine };
+    const portNumber = existing !== undefined && !taken.has(portKey(existing)) ? existing.PublishedPort : planState.ports.findFree(port, taken);
+    const published = portNumber === undefined ? port : { ...port, PublishedPort: portNumber };
     taken.add(portKey(published));
     return published;
   });
 }
 
-/** The networks that tasks ask for; old clients name them beside the template. */
-function attachmentsOf({ Networks }: TaskSpec, { spec }: ServiceRow): readonly NetworkAttachmentConfig[] {
+/**
+ * Returns a task's network attachments. Old clients set them on the service instead of the
+ * template.
+ */
+function getAttachments({ Networks }: TaskSpec, { spec }: ServiceRow): readonly NetworkAttachmentConfig[] {
   return Networks ?? spec.Networks ?? [];
 }
 
-/** Gives a task an address on each network it asks for. The fault says which one has none. */
-export function attach(draft: Draft, task: TaskRow): TaskRow | { readonly fault: string; readonly full: boolean } {
-  const wanted = attachmentsOf(task.spec, draft.service);
-  if (wanted.length === task.networks.length) return task;
+/** Allocates an address for a task on each of its networks, or reports which network failed. */
+export function allocateTaskAddresses(draft: Draft, task: TaskRow): TaskRow | { readonly fault: string; readonly full: boolean } {
+  const attachments = getAttachments(task.spec, draft.service);
+  if (attachments.length === task.networks.length) return task;
   const networks: TaskNetwork[] = [];
-  for (const { Target = "", Aliases = [], DriverOpts } of wanted) {
-    const given = draft.planState.networks.give(Target);
-    if ("fault" in given) {
+  for (const { Target = "", Aliases = [], DriverOpts } of attachments) {
+    const allocation = draft.planState.networks.allocate(Target);
+    if ("fault" in allocation) {
       for (const { networkId, addresses } of networks) draft.planState.networks.mark(networkId, addresses, false);
-      return given;
+      return allocation;
     }
-    networks.push({ networkId: Target, aliases: Aliases, addresses: given.addresses, ...(DriverOpts === undefined ? {} : { driverOptions: DriverOpts }) });
+    networks.push({ networkId: Target, aliases: Aliases, addresses: allocation.addresses, ...(DriverOpts === undefined ? {} : { driverOptions: DriverOpts }) });
   }
   return { ...task, networks };
 }

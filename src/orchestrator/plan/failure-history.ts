@@ -1,25 +1,28 @@
 import type { Draft } from "./draft.ts";
-import { troubleFailures, troubleWindowMs } from "./limits.ts";
+import { NODE_FAILURE_THRESHOLD, NODE_FAILURE_WINDOW_MS } from "./limits.ts";
 import { endedEarly } from "./restart-policy.ts";
 
-/** Tells whether a node should come last: for any task of the service, or for one of a certain slot. */
+/** Returns whether a node should be ranked last, either for the whole service or for one slot. */
 export type FailureHistory = (nodeId: string, slot?: number) => boolean;
 
-/** Nodes where tasks of the service's present specification failed lately: often, or one of this very slot right after its start. */
-export function failureHistory(draft: Draft): FailureHistory {
+/**
+ * Finds nodes on which tasks of the current spec failed recently: repeatedly, or in a given slot
+ * right after starting.
+ */
+export function buildFailureHistory(draft: Draft): FailureHistory {
   const { now } = draft.context;
   const byNode = new Map<string, number>();
-  const ofSlot = new Set<string>();
+  const earlyFailures = new Set<string>();
   for (const [, tasks] of draft.openSlots()) {
     if (tasks.length === 1) continue;
     for (const task of tasks) {
       const { status, specIndex, nodeId, slot } = task;
       if (status.state !== "failed" && status.state !== "rejected") continue;
-      if (specIndex !== draft.service.specIndex || now - status.at > troubleWindowMs) continue;
+      if (specIndex !== draft.service.specIndex || now - status.at > NODE_FAILURE_WINDOW_MS) continue;
       byNode.set(nodeId, (byNode.get(nodeId) ?? 0) + 1);
-      if (endedEarly(task, draft.service)) ofSlot.add(`${slot}@${nodeId}`);
+      if (endedEarly(task, draft.service)) earlyFailures.add(`${slot}@${nodeId}`);
     }
   }
   if (byNode.size === 0) return () => false;
-  return (nodeId, slot) => (slot === undefined ? (byNode.get(nodeId) ?? 0) >= troubleFailures : ofSlot.has(`${slot}@${nodeId}`));
+  return (nodeId, slot) => (slot === undefined ? (byNode.get(nodeId) ?? 0) >= NODE_FAILURE_THRESHOLD : earlyFailures.has(`${slot}@${nodeId}`));
 }

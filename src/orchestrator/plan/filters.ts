@@ -1,21 +1,23 @@
 import { CAPABILITY_TITLES, type Platform } from "../../model/index.ts";
 import { findUnmet } from "./capabilities.ts";
-import { freeOf } from "./generic.ts";
-import type { Needs } from "./needs.ts";
+import { getFreeGenericResources } from "./generic-resources.ts";
+import type { TaskRequirements } from "./task-requirements.ts";
 import type { Host } from "./node-loads.ts";
 
 export type FilterName = "ready" | "capabilities" | "resources" | "plugins" | "constraints" | "platform" | "host-ports" | "max-replicas";
 
 interface Filter {
   readonly name: FilterName;
-  passes(host: Host, needs: Needs): boolean;
-  /** How the error of a pending task speaks of the nodes it left out. */
+  passes(host: Host, needs: TaskRequirements): boolean;
+  /** Describes the excluded nodes in a pending task's error message. */
   explain(nodes: number): string;
 }
 
 const nodes = (count: number): string => (count === 1 ? "1 node" : `${count} nodes`);
 
-/** All have to pass. In this order: a node counts for the first that leaves it out. */
+/**
+ * A node must pass all filters. An excluded node is attributed to the first filter that it fails.
+ */
 const FILTERS: readonly Filter[] = [
   {
     name: "ready",
@@ -42,25 +44,28 @@ const FILTERS: readonly Filter[] = [
   },
   {
     name: "max-replicas",
-    passes: (host, { serviceId, maxReplicas }) => maxReplicas === 0 || host.tasksOf(serviceId) < maxReplicas,
+    passes: (host, { serviceId, maxReplicas }) => maxReplicas === 0 || host.countTasks(serviceId) < maxReplicas,
     explain: () => "max replicas per node limit exceed",
   },
 ];
 
-/** The first filter that leaves the node out; `undefined`: the task fits. */
-export function excludedBy(host: Host, needs: Needs): FilterName | undefined {
+/** Returns the first filter that excludes the node, or `undefined` if the task fits. */
+export function findFailingFilter(host: Host, needs: TaskRequirements): FilterName | undefined {
   for (const filter of FILTERS) if (!filter.passes(host, needs)) return filter.name;
   return undefined;
 }
 
-/** All filters that leave the node out. */
-export function allExcluding(host: Host, needs: Needs): readonly FilterName[] {
+/** Returns all filters that exclude the node. */
+export function listFailingFilters(host: Host, needs: TaskRequirements): readonly FilterName[] {
   const names = FILTERS.filter((filter) => !filter.passes(host, needs)).map(({ name }) => name);
   // The plugins of a node are unknown while its engine is unusable.
   return names.includes("capabilities") ? names.filter((name) => name !== "plugins") : names;
 }
 
-/** The error of a task that fits nowhere, as Swarm words it: `no suitable node (insufficient resources on 2 nodes)`. */
+/**
+ * Formats Swarm's error for an unschedulable task, such as `no suitable node (insufficient
+ * resources on 2 nodes)`.
+ */
 export function explain(excluded: Readonly<Partial<Record<FilterName, number>>>): string {
   const reasons = FILTERS.map((filter) => ({ filter, count: excluded[filter.name] ?? 0 })).filter(({ count }) => count > 0);
   if (reasons.length === 0) return "no suitable node";
@@ -72,7 +77,7 @@ export function explain(excluded: Readonly<Partial<Record<FilterName, number>>>)
  * Returns one node's reason for lacking a capability, or `undefined` if no node is excluded for
  * that. Prefers a node that meets the constraints, since fixing that node lets the task start.
  */
-export function explainMissingCapability(hosts: Iterable<Host>, needs: Needs): string | undefined {
+export function explainMissingCapability(hosts: Iterable<Host>, needs: TaskRequirements): string | undefined {
   let fallback: string | undefined;
   for (const { node, available } of hosts) {
     const unmet = available ? findUnmet(node, needs.capabilities) : undefined;
@@ -84,17 +89,18 @@ export function explainMissingCapability(hosts: Iterable<Host>, needs: Needs): s
   return fallback;
 }
 
-function hasResources(host: Host, { nanoCpus, memoryBytes, generic }: Needs): boolean {
+function hasResources(host: Host, { nanoCpus, memoryBytes, generic }: TaskRequirements): boolean {
   if (nanoCpus > 0 && host.nanoCpus + nanoCpus > host.ownNanoCpus) return false;
   if (memoryBytes > 0 && host.memoryBytes + memoryBytes > host.ownMemoryBytes) return false;
-  for (const [kind, amount] of generic) if (freeOf(host, kind).amount < amount) return false;
+  for (const [kind, amount] of generic) if (getFreeGenericResources(host, kind).amount < amount) return false;
   return true;
 }
 
-function hasPlugins({ node }: Host, { plugins }: Needs): boolean {
+function hasPlugins({ node }: Host, { plugins }: TaskRequirements): boolean {
   if (plugins.length === 0) return true;
   const own = node.description?.Engine.Plugins ?? [];
-  // An engine that names no log drivers is too old to tell them: it may have any.
+  // An engine that lists no log drivers is too old to report them, so assume that it has any
+  // driver.
   const known = (type: string): boolean => type !== "Log" || own.some(({ Type }) => Type === "Log");
   return plugins.every((wanted) => {
     const [type = "", name = ""] = [wanted.slice(0, wanted.indexOf("/")), wanted.slice(wanted.indexOf("/") + 1)];
@@ -107,13 +113,13 @@ const ARCHITECTURES: ReadonlyMap<string, string> = new Map([
   ["aarch64", "arm64"],
 ]);
 
-function hasPlatform({ node }: Host, { platforms }: Needs): boolean {
+function hasPlatform({ node }: Host, { platforms }: TaskRequirements): boolean {
   if (platforms.length === 0) return true;
   const own = node.description?.Platform;
   const same = (wanted: string | undefined, actual: string | undefined): boolean => wanted === undefined || wanted === "" || wanted === actual;
-  return platforms.some(({ OS, Architecture }: Platform) => same(OS, own?.OS) && same(plain(Architecture), plain(own?.Architecture)));
+  return platforms.some(({ OS, Architecture }: Platform) => same(OS, own?.OS) && same(normalizeArchitecture(Architecture), normalizeArchitecture(own?.Architecture)));
 }
 
-function plain(architecture: string | undefined): string | undefined {
+function normalizeArchitecture(architecture: string | undefined): string | undefined {
   return ARCHITECTURES.get(architecture ?? "") ?? architecture;
 }

@@ -1,13 +1,13 @@
 import { CAPABILITY_TITLES, driverCapability, isOnLostEngine, type NodeRow, type ServiceRow, type TaskReasonBy, type TaskRow } from "../../model/index.ts";
-import { constraintTest, type NodeTest } from "./constraint-match.ts";
+import { compileConstraints, type NodeTest } from "./constraint-match.ts";
 import { type Host, isPlaced, type NodeLoads } from "./node-loads.ts";
 import { hasLeft } from "./node-status.ts";
-import { hasEnough, withoutResources } from "./shrunk.ts";
+import { isWithinCapacity, findOvercommittedTasks } from "./overcommit.ts";
 import { isWanted, mayHaveStarted } from "./states.ts";
 
 /**
- * How a task stands with its node.
- * `good`: it may stay. `lost`: the node is down or gone, and nobody knows what runs there. `moving`: it may work, but has to leave.
+ * Whether a task can stay on its node. `good`: it can. `lost`: the node is down or removed, so the
+ * task's state is unknown. `moving`: the task may be healthy but must be relocated.
  */
 export type Fitness =
   | { readonly kind: "good" }
@@ -37,14 +37,14 @@ function checkDriver(task: TaskRow, { description }: NodeRow): Fitness | undefin
   return { kind: "moving", by: "scheduler", message: `${CAPABILITY_TITLES[capability]} are unavailable on the assigned node` };
 }
 
-/** Judges the tasks of one service. */
-export class FitnessTests {
+/** Evaluates whether the tasks of one service can stay on their nodes. */
+export class FitnessChecker {
   readonly #nodeLoads: NodeLoads;
   readonly #service: ServiceRow;
-  /** What tasks of each specification were placed by. */
+  /** Constraint predicates, cached by spec index. */
   readonly #tests = new Map<number, NodeTest | undefined>();
-  /** By node: tasks that it has become too small for. */
-  readonly #crowdedOut = new Map<string, ReadonlySet<string>>();
+  /** The tasks whose reservations no longer fit, by node ID. */
+  readonly #evictedByNode = new Map<string, ReadonlySet<string>>();
 
   constructor(service: ServiceRow, nodeLoads: NodeLoads) {
     this.#service = service;
@@ -62,26 +62,29 @@ export class FitnessTests {
     if (node.spec.Availability === "drain") return DRAINED;
     const blocked = checkDriver(task, node);
     if (blocked !== undefined) return blocked;
-    // Swarm mode leaves the tasks of a paused node alone, whatever becomes of it.
+    // Swarm never evicts tasks from a paused node.
     if (node.spec.Availability === "pause") return GOOD;
     if (this.#test(task)?.(node) === false) return MISPLACED;
-    return this.#hasNoRoom(task, host) ? TOO_SMALL : GOOD;
+    return this.#exceedsCapacity(task, host) ? TOO_SMALL : GOOD;
   }
 
-  #hasNoRoom({ id, nodeId, spec }: TaskRow, host: Host): boolean {
-    if (spec.Resources?.Reservations === undefined || hasEnough(host)) return false;
-    const known = this.#crowdedOut.get(nodeId) ?? withoutResources(host);
-    this.#crowdedOut.set(nodeId, known);
+  #exceedsCapacity({ id, nodeId, spec }: TaskRow, host: Host): boolean {
+    if (spec.Resources?.Reservations === undefined || isWithinCapacity(host)) return false;
+    const known = this.#evictedByNode.get(nodeId) ?? findOvercommittedTasks(host);
+    this.#evictedByNode.set(nodeId, known);
     return known.has(id);
   }
 
-  /** A constraint that the service has got since is a matter of its update: here only a change of the node counts, and only for what is still asked for. */
+  /**
+   * Returns a predicate that fails only if the node violates both the task's constraints and the
+   * service's current ones. Newly added constraints are handled by the rolling update.
+   */
   #test({ specIndex, spec }: TaskRow): NodeTest | undefined {
     if (this.#tests.has(specIndex)) return this.#tests.get(specIndex);
     const own = spec.Placement?.Constraints ?? [];
-    const present = this.#service.spec.TaskTemplate.Placement?.Constraints ?? [];
-    const [before, now] = [constraintTest(own), constraintTest(present)];
-    const test: NodeTest | undefined = own.length === 0 || present.length === 0 ? undefined : (node) => before(node) || now(node);
+    const current = this.#service.spec.TaskTemplate.Placement?.Constraints ?? [];
+    const [before, now] = [compileConstraints(own), compileConstraints(current)];
+    const test: NodeTest | undefined = own.length === 0 || current.length === 0 ? undefined : (node) => before(node) || now(node);
     this.#tests.set(specIndex, test);
     return test;
   }

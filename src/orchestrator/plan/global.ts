@@ -1,23 +1,26 @@
-import { constraintTest } from "./constraint-match.ts";
+import { compileConstraints } from "./constraint-match.ts";
 import type { Draft } from "./draft.ts";
 import { addTask } from "./new-task.ts";
-import { causeOf, isSpent } from "./restart.ts";
+import { getRelocationCause, isSlotExhausted } from "./restart.ts";
 import { isWanted } from "./states.ts";
 
-/** Keeps one task on each node that can have one. Tasks of a node that is down stay as they are: there is no other place for them. */
+/**
+ * Maintains one task on each eligible node. Tasks on a down node are left unchanged, since they
+ * cannot run elsewhere.
+ */
 export function planGlobal(draft: Draft): void {
   for (const [, slot] of draft.slots()) {
     for (const task of slot) {
       if (!isWanted(task)) continue;
-      const standing = draft.standing(task);
-      if (standing.kind === "moving" || (standing.kind === "lost" && standing.gone)) draft.stop(task, causeOf(standing));
+      const fitness = draft.getFitness(task);
+      if (fitness.kind === "moving" || (fitness.kind === "lost" && fitness.gone)) draft.stop(task, getRelocationCause(fitness));
     }
   }
-  const allows = constraintTest(draft.service.spec.TaskTemplate.Placement?.Constraints);
+  const allows = compileConstraints(draft.service.spec.TaskTemplate.Placement?.Constraints);
   for (const { node } of draft.planState.nodeLoads.hosts()) {
     if (node.status.state !== "ready" || node.spec.Availability !== "active" || !allows(node)) continue;
     const slot = draft.slot(node.id);
-    if (slot.some(isWanted) || isSpent(slot)) continue;
+    if (slot.some(isWanted) || isSlotExhausted(slot)) continue;
     addTask(draft, { slot: 0, nodeId: node.id, desiredState: "running", by: "scale", message: "the service runs on every node" });
   }
 }

@@ -1,53 +1,86 @@
-/** Tasks kept in each slot, the one that runs among them, when the cluster's specification does not say. Swarm's number. */
-export const defaultTaskHistory = 5;
-/** The most that are kept in a slot, whatever is asked for: each is a row that every server holds in memory. */
-export const maxTaskHistory = 1_000;
-/** Pause before the next task when two in a row have ended within this time, milliseconds, when the user gave none. Swarm's number. */
-export const defaultRestartDelayMs = 5_000;
-/** So many in a row are started anew after that pause. Then it doubles each time up to the longest one, milliseconds: a task that never works must not keep a node busy. */
-export const patientRestarts = 5;
-export const maxRestartDelayMs = 60_000;
-/** Tasks of lost nodes that are replaced at once, for each node that is left. Others follow when these run: what is left must not break down under them. */
-export const maxRecoveringPerNode = 20;
-/** Pause before the next of them are looked at, milliseconds. */
-export const recoveryPauseMs = 250;
-/** How long tasks of lost nodes whose replacements run are gathered before they are told to stop, milliseconds: nobody hears it yet. */
-export const lostSuccessionPauseMs = 500;
-/** While so many replacements are on their way that waits longer, up to this time after the replacement was made, milliseconds: it would double the writes. */
-export const busyRecovering = 100;
-export const maxLostSuccessionMs = 10_000;
+/** Default number of tasks retained per slot, including the running one. Matches Swarm. */
+export const DEFAULT_TASK_HISTORY = 5;
+/** Hard limit on tasks retained per slot, because every server holds each row in memory. */
+export const MAX_TASK_HISTORY = 1_000;
+/**
+ * Default restart delay, applied after two consecutive tasks exit within this time. Matches Swarm.
+ */
+export const DEFAULT_RESTART_DELAY_MS = 5_000;
+/**
+ * Number of consecutive restarts at the default delay. The delay then doubles up to
+ * `MAX_RESTART_DELAY_MS`, so that a crash loop does not keep a node busy.
+ */
+export const RESTARTS_BEFORE_BACKOFF = 5;
+export const MAX_RESTART_DELAY_MS = 60_000;
+/**
+ * Maximum concurrent replacements for tasks of lost nodes, per remaining node. Prevents a failover
+ * from overloading the surviving nodes.
+ */
+export const MAX_RECOVERING_PER_NODE = 20;
+/** Delay before checking whether more replacements can start. */
+export const RECOVERY_PAUSE_MS = 250;
+/**
+ * Delay for batching the shutdown of replaced tasks on lost nodes. It is not urgent, since those
+ * nodes are unreachable.
+ */
+export const LOST_SHUTDOWN_DELAY_MS = 500;
+/**
+ * With this many replacements in flight, the shutdown of replaced tasks is deferred for up to
+ * `MAX_LOST_SHUTDOWN_DELAY_MS` after the replacement was created, because it would double the
+ * writes.
+ */
+export const BUSY_RECOVERY_THRESHOLD = 100;
+export const MAX_LOST_SHUTDOWN_DELAY_MS = 10_000;
 /** How long a replacement waits for a stopped task that its ready node never began to start. */
 export const UNSTARTED_STOP_WAIT_MS = 10_000;
-/** How long an update watches a new task for a failure when the service does not say, milliseconds. Swarm's number. */
-export const defaultMonitorMs = 5_000;
-/** Restarts whose times are kept to judge a policy with a window: a policy that allows more is judged by a part of its window. */
-export const maxRestartTimes = 32;
-/** A node where so many tasks of a service failed within this time, milliseconds, gets new ones of it last. Swarm's numbers. */
-export const troubleFailures = 5;
-export const troubleWindowMs = 300_000;
-/** New tasks of a service in one plan: a turn of the event loop has room for them. More come in the next one. */
-export const maxNewTasks = 500;
-/** Tasks of a node that is down for longer are given up, and what they hold is free again, milliseconds. Swarm's number. */
-export const orphanAfterMs = 24 * 3_600_000;
-/** How long a task may take to come up in an update before it counts as failed, milliseconds, when the service does not say: an image may have to be fetched. */
-export const defaultUpdateDeadlineMs = 600_000;
-/** Earlier specifications kept of a service, each up to a megabyte. Kubernetes keeps as many. */
-export const maxVersions = 10;
-/** Runs of a scheduled job that may go on beside each other where its overlap policy allows it: one that never ends must not fill the cluster. */
-export const maxOverlappingRuns = 10;
-/** Numbers of overlay networks begin here. Swarm's number: those below are left to what is set by hand. */
-export const firstVxlanId = 4_096;
-/** Published ports that are chosen for services. Swarm's and Kubernetes' range. */
-export const firstAutomaticPort = 30_000;
-export const lastAutomaticPort = 32_767;
-/** Nodes that an explanation names before it counts the others. */
-export const maxNamedNodes = 3;
-/** Tasks in one explanation. */
-export const maxExplainedTasks = 200;
-/** Nodes for each task that rebalancing moves at a time, one at least. */
-export const nodesPerMove = 10;
-/** Moves that a plan of rebalancing shows. */
-export const maxPreviewedMoves = 1_000;
+/** Default time for which an update monitors a new task for failure. Matches Swarm. */
+export const DEFAULT_MONITOR_MS = 5_000;
+/**
+ * Maximum restart timestamps stored for a restart policy with a window. A policy that allows more
+ * attempts is evaluated over a proportional part of its window.
+ */
+export const MAX_RESTART_TIMESTAMPS = 32;
+/**
+ * A node is ranked last for a service after this many task failures within
+ * `NODE_FAILURE_WINDOW_MS`. Matches Swarm.
+ */
+export const NODE_FAILURE_THRESHOLD = 5;
+export const NODE_FAILURE_WINDOW_MS = 300_000;
+/**
+ * Maximum new tasks per service in one plan, so that it fits in an event-loop tick. The rest follow
+ * in the next plan.
+ */
+export const MAX_NEW_TASKS = 500;
+/**
+ * Time after which the tasks of a down node are orphaned and their resources released. Matches
+ * Swarm.
+ */
+export const ORPHAN_AFTER_MS = 24 * 3_600_000;
+/**
+ * Default time that a task may take to start during an update before it counts as failed. Allows
+ * for an image pull.
+ */
+export const DEFAULT_UPDATE_DEADLINE_MS = 600_000;
+/** Number of previous specs retained per service, each up to a megabyte. Matches Kubernetes. */
+export const MAX_SERVICE_VERSIONS = 10;
+/**
+ * Maximum concurrent runs of a scheduled job that allows overlap, so that a hung job cannot fill
+ * the cluster.
+ */
+export const MAX_OVERLAPPING_RUNS = 10;
+/** First automatically assigned VXLAN ID. As in Swarm, lower IDs are reserved for manual use. */
+export const FIRST_VXLAN_ID = 4_096;
+/** Range of automatically assigned published ports. Matches Swarm and Kubernetes. */
+export const FIRST_AUTOMATIC_PORT = 30_000;
+export const LAST_AUTOMATIC_PORT = 32_767;
+/** Maximum number of nodes that an explanation lists by name. */
+export const MAX_NAMED_NODES = 3;
+/** Maximum number of tasks in one explanation. */
+export const MAX_EXPLAINED_TASKS = 200;
+/** Rebalancing moves one task at a time per this many nodes, and at least one. */
+export const NODES_PER_MOVE = 10;
+/** Maximum number of moves in a rebalancing preview. */
+export const MAX_PREVIEWED_MOVES = 1_000;
 /** How long a node keeps its tasks after an orderly stop of its agent: enough for an upgrade. */
 export const DEFAULT_RESTART_GRACE_MS = 30_000;
 /** Swarm's default heartbeat period, and the number of periods after which a node is down. */

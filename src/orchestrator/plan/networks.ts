@@ -5,15 +5,18 @@ import { AddressPool } from "./address-pool.ts";
 interface Network {
   readonly row: NetworkRow;
   readonly pools: readonly AddressPool[];
-  /** Why it has no subnet. */
+  /** Why subnet allocation failed. */
   readonly fault?: string;
 }
 
-/** An address for each version of IP that the network has, or what keeps it from giving any. */
-export type Given = { readonly addresses: readonly string[] } | { readonly fault: string; readonly full: boolean };
+/** One address for each of the network's IP versions, or the reason why allocation failed. */
+export type AddressAllocation = { readonly addresses: readonly string[] } | { readonly fault: string; readonly full: boolean };
 
-/** The cluster's networks and their addresses. Follows the store, and plans that are not written yet. */
-export class Networks {
+/**
+ * Tracks the cluster's networks and their address allocations, including plans that are not written
+ * yet.
+ */
+export class NetworkAllocator {
   readonly #networks = new Map<string, Network>();
 
   get(id: string): NetworkRow | undefined {
@@ -24,7 +27,7 @@ export class Networks {
     return [...this.#networks.values()].map(({ row }) => row);
   }
 
-  /** The network of ports that are published on all nodes. */
+  /** The ID of the ingress network. */
   get ingress(): string | undefined {
     for (const { row } of this.#networks.values()) if (row.spec.Ingress) return row.id;
     return undefined;
@@ -40,37 +43,37 @@ export class Networks {
     for (const { address } of row?.containers ?? []) this.mark(id, [address], true);
   }
 
-  /** Notes why a network can have no subnet. */
-  refuse(id: string, fault: string): void {
+  /** Records why a network's subnet allocation failed. */
+  recordFailure(id: string, fault: string): void {
     const network = this.#networks.get(id);
     if (network !== undefined) this.#networks.set(id, { ...network, fault });
   }
 
-  /** Notes addresses (with their prefix lengths) as taken or free. */
+  /** Marks addresses in CIDR notation as used or free. */
   mark(networkId: string, addresses: readonly string[], taken: boolean): void {
     for (const pool of this.#networks.get(networkId)?.pools ?? []) for (const address of addresses) pool.mark(address, taken);
   }
 
-  /** Gives a certain address, with its prefix length, when it is free. */
+  /** Allocates a specific address if it is free, and returns it with its prefix length. */
   claim(networkId: string, address: string): string | undefined {
     for (const pool of this.#networks.get(networkId)?.pools ?? []) {
-      const given = pool.claim(address);
-      if (given !== undefined) return given;
+      const claimed = pool.claim(address);
+      if (claimed !== undefined) return claimed;
     }
     return undefined;
   }
 
-  /** Gives free addresses; they count as taken once they are marked. */
-  give(networkId: string): Given {
+  /** Allocates a free address for each of the network's IP versions. */
+  allocate(networkId: string): AddressAllocation {
     const network = this.#networks.get(networkId);
     if (network === undefined) return { fault: `network ${networkId} is gone`, full: false };
     const { row, pools, fault } = network;
-    // Networks that each engine has for itself give their own.
+    // On node-local networks, each engine assigns the addresses.
     if (row.spec.Driver !== "overlay" && row.ipam.Config.length === 0) return { addresses: [] };
     if (pools.length === 0) return { fault: `network ${row.spec.Name} has no subnet${fault === undefined ? "" : `: ${fault}`}`, full: false };
     const addresses: string[] = [];
     for (const version of new Set(pools.map((pool) => pool.version))) {
-      const address = firstOf(pools.filter((pool) => pool.version === version));
+      const address = takeFirstFree(pools.filter((pool) => pool.version === version));
       if (address !== undefined) addresses.push(address);
       else {
         this.mark(networkId, addresses, false);
@@ -81,7 +84,7 @@ export class Networks {
   }
 }
 
-function firstOf(pools: readonly AddressPool[]): string | undefined {
+function takeFirstFree(pools: readonly AddressPool[]): string | undefined {
   for (const pool of pools) {
     const address = pool.take();
     if (address !== undefined) return address;

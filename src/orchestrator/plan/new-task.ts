@@ -3,17 +3,17 @@ import type { Draft } from "./draft.ts";
 
 interface NewTask {
   readonly slot: number;
-  /** Set for tasks that belong to a node. */
+  /** Set for tasks of global services. */
   readonly nodeId?: string;
   readonly desiredState: TaskState;
   readonly notBefore?: number | undefined;
   readonly restarts?: TaskRestarts | undefined;
-  /** What it is made for: `why` tells. */
+  /** Why the task was created, as reported by `why`. */
   readonly by: TaskReasonBy;
   readonly message: string;
 }
 
-/** Adds a task of the service's present specification to its slot. */
+/** Adds a task with the service's current spec to a slot. */
 export function addTask(draft: Draft, { slot, nodeId = "", desiredState, notBefore, restarts, by, message }: NewTask): TaskRow {
   const { context, service } = draft;
   const { now, index } = context;

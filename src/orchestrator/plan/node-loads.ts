@@ -1,32 +1,32 @@
 import type { GenericResource, NodeRow, TaskRow } from "../../model/index.ts";
-import { portKey } from "./ports.ts";
+import { portKey } from "./published-ports.ts";
 import { isWanted, rank } from "./states.ts";
 
-/** A node with what its tasks take of it. */
+/** A node and the resources that its tasks use. */
 export interface Host {
   readonly node: NodeRow;
-  /** Tasks that run here and shall, or will soon. */
+  /** Number of wanted tasks that are running or starting on the node. */
   readonly tasks: number;
-  /** Those of one service. */
-  tasksOf(serviceId: string): number;
-  /** Whether it takes new tasks. */
+  /** Returns the number of wanted tasks of one service. */
+  countTasks(serviceId: string): number;
+  /** Whether the node accepts new tasks. */
   readonly available: boolean;
-  /** What it has, by its description. */
+  /** The node's total capacity, from its description. */
   readonly ownNanoCpus: number;
   readonly ownMemoryBytes: number;
-  /** What unfinished tasks have reserved, those that are being stopped too. */
+  /** Resources reserved by unfinished tasks, including those that are stopping. */
   readonly nanoCpus: number;
   readonly memoryBytes: number;
-  /** The tasks that have reserved something. */
+  /** The tasks that have reservations. */
   readonly reserving: ReadonlyMap<string, TaskRow>;
-  /** Amounts of generic resources by their kind, and the named ones that are taken (`kind=value`). */
+  /** Reserved generic resources: amounts by kind, and named resources as `kind=value`. */
   readonly generic: ReadonlyMap<string, number>;
   readonly named: ReadonlySet<string>;
-  /** Ports of the node itself that tasks have: `8080/tcp`. */
+  /** Host-mode ports in use, such as `8080/tcp`. */
   readonly ports: ReadonlyMap<string, number>;
 }
 
-/** By service first: placing a task asks every node about the same service. */
+/** Keyed by service first, because placing a task queries every node for the same service. */
 type ServiceCounts = Map<string, Map<Host, number>>;
 
 class CountedHost implements Host {
@@ -56,7 +56,7 @@ class CountedHost implements Host {
     this.ownMemoryBytes = node.description?.Resources?.MemoryBytes ?? 0;
   }
 
-  tasksOf(serviceId: string): number {
+  countTasks(serviceId: string): number {
     return this.#counts.get(serviceId)?.get(this) ?? 0;
   }
 
@@ -77,7 +77,7 @@ class CountedHost implements Host {
     for (const port of task.ports) if (port.PublishMode === "host") addTo(this.ports, portKey(port), sign);
   }
 
-  /** Another row of a task that takes what it took before. */
+  /** Updates the row of a task whose resource usage is unchanged. */
   replace(task: TaskRow): void {
     if (task.spec.Resources?.Reservations !== undefined) this.reserving.set(task.id, task);
   }
@@ -91,7 +91,7 @@ class CountedHost implements Host {
   }
 }
 
-/** All nodes with what is placed on them, kept up with each change of a task, so that nobody has to count. */
+/** Tracks the load on every node, updated incrementally as tasks change. */
 export class NodeLoads {
   readonly #hosts = new Map<string, CountedHost>();
   readonly #counts: ServiceCounts = new Map();
@@ -101,7 +101,7 @@ export class NodeLoads {
     return this.#hosts.size;
   }
 
-  /** Nodes that are ready. */
+  /** The number of ready nodes. */
   get ready(): number {
     return this.#ready;
   }
@@ -114,7 +114,10 @@ export class NodeLoads {
     return this.#hosts.values();
   }
 
-  /** Whether it is a new one, on which nothing is counted yet. */
+  /**
+   * Adds or updates a node. Returns `true` if it is new, in which case no tasks are counted on it
+   * yet.
+   */
   putNode(node: NodeRow): boolean {
     const host = this.#hosts.get(node.id);
     this.#ready += readiness(node) - readiness(host?.node);
@@ -131,9 +134,9 @@ export class NodeLoads {
     this.#hosts.delete(id);
   }
 
-  /** Follows an unfinished task from one row to the next; `undefined` where it is none. */
+  /** Applies a task change. Pass `undefined` for a task that does not exist or has finished. */
   change(before: TaskRow | undefined, after: TaskRow | undefined): void {
-    if (before !== undefined && after !== undefined && takesTheSame(before, after)) {
+    if (before !== undefined && after !== undefined && hasSameUsage(before, after)) {
       this.#hosts.get(after.nodeId)?.replace(after);
       return;
     }
@@ -142,8 +145,10 @@ export class NodeLoads {
   }
 }
 
-/** The specification and the ports of a task never change. */
-function takesTheSame(before: TaskRow, after: TaskRow): boolean {
+/**
+ * Returns whether two rows of a task use the same resources. A task's spec and ports are immutable.
+ */
+function hasSameUsage(before: TaskRow, after: TaskRow): boolean {
   return (
     before.nodeId === after.nodeId &&
     before.desiredState === after.desiredState &&
@@ -159,7 +164,10 @@ function readiness(node: NodeRow | undefined): 0 | 1 {
 
 const ASSIGNED = rank("assigned");
 
-/** Whether the scheduler has given it to its node: tasks of global services have one from the beginning, but may not fit there. */
+/**
+ * Returns whether the scheduler has assigned the task. Global tasks have a node ID from creation,
+ * but may not fit on that node.
+ */
 export function isPlaced({ nodeId, status }: TaskRow): boolean {
   return nodeId !== "" && rank(status.state) >= ASSIGNED;
 }

@@ -65,7 +65,7 @@ export class NodePlanner {
     for (const node of nodes.values()) {
       const agent = context.findAgent(node.agentId);
       if (agent !== undefined && isChangingRole(node, agent)) continue;
-      const status = this.#statusWhileWaiting(node, agent, context) ?? statusOf(node, agent);
+      const status = this.#statusWhileWaiting(node, agent, context) ?? deriveStatus(node, agent);
       if (status.state === node.status.state && status.address === node.status.address && status.message === node.status.message) continue;
       changes.push({ table: "nodes", seen: node.modifyIndex, put: { ...withoutTimes(node), status } });
     }
@@ -87,14 +87,14 @@ export class NodePlanner {
     absence.isConfirmed ||= !isAlive;
     // Agents of earlier versions do not announce a stop, but workers leave the gossip pool.
     absence.isPlanned ||= isStopped || agent?.status === "leaving" || agent?.status === "left";
-    const until = absence.since + waitMsFor(node, absence, view);
+    const until = absence.since + getAbsenceTimeoutMs(node, absence, view);
     if (until <= now) return undefined;
     this.#due = Math.min(this.#due, until);
     return absence.isPlanned ? buildStatus("stopped", address) : node.status;
   }
 }
 
-function waitMsFor(node: NodeRow, { isPlanned }: Absence, view: SwarmView): number {
+function getAbsenceTimeoutMs(node: NodeRow, { isPlanned }: Absence, view: SwarmView): number {
   const spec = view.cluster?.spec;
   if (!isPlanned) return heartbeatToleranceMs(spec);
   if (view.tasksOfNode(node.id).every(hasEnded)) return 0;
@@ -125,7 +125,7 @@ function isChangingRole({ spec, observedRole, status }: NodeRow, agent: AgentVie
   return hasLeftPool && statusCodeOf(status) !== "leaving" && observedRole !== undefined && observedRole !== spec.Role;
 }
 
-function statusOf(node: NodeRow, agent: AgentView | undefined): NodeRow["status"] {
+function deriveStatus(node: NodeRow, agent: AgentView | undefined): NodeRow["status"] {
   const { description, status } = node;
   const address = agent?.address ?? status.address;
   // Gossip forgets members that have left after some days.

@@ -1,17 +1,17 @@
 import type { NodeRow, TaskRow } from "../../model/index.ts";
 import { Candidates } from "./candidates.ts";
 import type { Draft } from "./draft.ts";
-import { attach } from "./endpoint.ts";
-import { failureHistory } from "./failure-history.ts";
-import { excludedBy, explain, explainMissingCapability, type FilterName } from "./filters.ts";
-import { claim } from "./generic.ts";
-import { type Needs, needsOf } from "./needs.ts";
+import { allocateTaskAddresses } from "./endpoint.ts";
+import { buildFailureHistory } from "./failure-history.ts";
+import { findFailingFilter, explain, explainMissingCapability, type FilterName } from "./filters.ts";
+import { claimGenericResources } from "./generic-resources.ts";
+import { type TaskRequirements, getTaskRequirements } from "./task-requirements.ts";
 import type { Host } from "./node-loads.ts";
 import { hasEnded, isWanted } from "./states.ts";
 import { nodeOrder } from "./strategy.ts";
-import { type DataNode, dataNodeOf, findDataHost, listLocalVolumes } from "./volumes.ts";
+import { type DataNode, getTaskDataNode, findDataHost, listLocalVolumes } from "./volumes.ts";
 
-/** Gives a node to each task that has none. Those that ask for the same are placed together. */
+/** Assigns a node to each unscheduled task. Tasks with the same spec are scheduled as a group. */
 export function placeTasks(draft: Draft): void {
   const groups = new Map<number, TaskRow[]>();
   for (const [, tasks] of draft.openSlots()) {
@@ -29,19 +29,19 @@ export function isUnplaced(task: TaskRow): boolean {
   return (task.status.state === "new" || task.status.state === "pending") && isWanted(task) && !hasEnded(task);
 }
 
-function placeGroup(draft: Draft, given: readonly TaskRow[]): void {
-  const tasks = given.flatMap((task) => withAddresses(draft, task) ?? []);
+function placeGroup(draft: Draft, group: readonly TaskRow[]): void {
+  const tasks = group.flatMap((task) => ensureAddresses(draft, task) ?? []);
   const [first] = tasks;
   if (first === undefined) return;
   const { nodeLoads } = draft.planState;
-  const needs = needsOf(first, draft.planState);
-  const fits = (host: Host): boolean => excludedBy(host, needs) === undefined;
+  const needs = getTaskRequirements(first, draft.planState);
+  const fits = (host: Host): boolean => findFailingFilter(host, needs) === undefined;
   const failed: TaskRow[] = [];
-  // Tasks of global services have their node already, and only have to fit there.
+  // Global tasks already have a node, so only check that they fit.
   const free: TaskRow[] = [];
   for (const task of tasks) {
     if (task.nodeId === "") {
-      const dataNode = dataNodeOf(draft, task);
+      const dataNode = getTaskDataNode(draft, task);
       if (dataNode === undefined) free.push(task);
       else placeBound(draft, task, dataNode, needs);
       continue;
@@ -54,18 +54,18 @@ function placeGroup(draft: Draft, given: readonly TaskRow[]): void {
     const preferences = first.spec.Placement?.Preferences ?? [];
     const silent = draft.context.silentAgents();
     const isSilent = ({ agentId }: NodeRow): boolean => silent.size > 0 && silent.has(agentId);
-    const options = { serviceId: needs.serviceId, preferences, order: nodeOrder(draft.service, needs), failures: failureHistory(draft), isSilent, fits };
+    const options = { serviceId: needs.serviceId, preferences, order: nodeOrder(draft.service, needs), failures: buildFailureHistory(draft), isSilent, fits };
     const candidates = new Candidates(nodeLoads.hosts(), options);
     for (const task of free) {
       const placed = candidates.place(task.slot, (host) => assign(draft, task, { host, needs, candidates: candidates.count }));
       if (!placed) failed.push(task);
     }
   }
-  if (failed.length > 0) explainAll(draft, failed, needs);
+  if (failed.length > 0) markUnschedulable(draft, failed, needs);
 }
 
 /** Assigns a task to the node that holds its slot's data, or leaves it pending. */
-function placeBound(draft: Draft, task: TaskRow, dataNode: DataNode, needs: Needs): void {
+function placeBound(draft: Draft, task: TaskRow, dataNode: DataNode, needs: TaskRequirements): void {
   const host = findDataHost(dataNode, draft.planState.nodeLoads);
   const excluded = countExcluded(host === undefined ? [] : [host], needs);
   if (host !== undefined && Object.keys(excluded).length === 0) return assign(draft, task, { host, needs, candidates: 1 });
@@ -82,11 +82,14 @@ function describeOutage(node: NodeRow | undefined): string {
   return { active: "", drain: ", which is drained", pause: ", which is paused" }[node.spec.Availability];
 }
 
-/** A task has its addresses before it has a node. Where there are none it stays new, and says so. */
-function withAddresses(draft: Draft, task: TaskRow): TaskRow | undefined {
-  const attached = attach(draft, task);
+/**
+ * Allocates a task's addresses before it is scheduled. If that fails, the task stays `new` with an
+ * error.
+ */
+function ensureAddresses(draft: Draft, task: TaskRow): TaskRow | undefined {
+  const attached = allocateTaskAddresses(draft, task);
   if (!("fault" in attached)) {
-    // Whoever comes next must not get the same.
+    // Record the allocation so that the next task does not get the same addresses.
     if (attached !== task) draft.put(attached);
     return attached;
   }
@@ -99,20 +102,20 @@ function withAddresses(draft: Draft, task: TaskRow): TaskRow | undefined {
   return undefined;
 }
 
-function assign(draft: Draft, task: TaskRow, { host, needs, candidates }: { readonly host: Host; readonly needs: Needs; readonly candidates: number }): void {
+function assign(draft: Draft, task: TaskRow, { host, needs, candidates }: { readonly host: Host; readonly needs: TaskRequirements; readonly candidates: number }): void {
   const { now, index } = draft.context;
   const cause = task.reason ?? { by: "scheduler", message: "" };
   draft.put({
     ...task,
     nodeId: host.node.id,
-    genericResources: needs.generic.size === 0 ? [] : claim(host, needs),
+    genericResources: needs.generic.size === 0 ? [] : claimGenericResources(host, needs),
     status: { ...task.status, state: "assigned", at: now, message: "scheduler assigned task to node", error: "" },
     reason: { kind: "placed", at: now, index, by: cause.by, message: cause.message, candidates },
   });
 }
 
-/** Writes into tasks that fit nowhere why that is so, when it is something else than before. */
-function explainAll(draft: Draft, tasks: readonly TaskRow[], needs: Needs): void {
+/** Marks unschedulable tasks as pending and records the reason if it has changed. */
+function markUnschedulable(draft: Draft, tasks: readonly TaskRow[], needs: TaskRequirements): void {
   const { nodeLoads } = draft.planState;
   const anywhere = tasks.some(({ nodeId }) => nodeId === "") ? countExcluded(nodeLoads.hosts(), needs) : {};
   const anyCause = anywhere.capabilities === undefined ? undefined : explainMissingCapability(nodeLoads.hosts(), needs);
@@ -134,11 +137,11 @@ function markPending(draft: Draft, task: TaskRow, excluded: Readonly<Record<stri
   });
 }
 
-/** How many nodes each filter leaves out. */
-export function countExcluded(hosts: Iterable<Host>, needs: Needs): Readonly<Partial<Record<FilterName, number>>> {
+/** Counts the nodes that each filter excludes. */
+export function countExcluded(hosts: Iterable<Host>, needs: TaskRequirements): Readonly<Partial<Record<FilterName, number>>> {
   const counts: Partial<Record<FilterName, number>> = {};
   for (const host of hosts) {
-    const filter = excludedBy(host, needs);
+    const filter = findFailingFilter(host, needs);
     if (filter !== undefined) counts[filter] = (counts[filter] ?? 0) + 1;
   }
   return counts;

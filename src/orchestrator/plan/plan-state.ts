@@ -1,40 +1,40 @@
 import type { NodeRow, ServiceRow, TaskReasonBy, TaskRow } from "../../model/index.ts";
-import { busyRecovering, maxRecoveringPerNode, nodesPerMove } from "./limits.ts";
-import { Networks } from "./networks.ts";
+import { BUSY_RECOVERY_THRESHOLD, MAX_RECOVERING_PER_NODE, NODES_PER_MOVE } from "./limits.ts";
+import { NetworkAllocator } from "./networks.ts";
 import { NodeLoads } from "./node-loads.ts";
-import { PublishedPorts } from "./ports.ts";
+import { PublishedPorts } from "./published-ports.ts";
 import { hasEnded, isRunning, isWanted } from "./states.ts";
 
 /**
- * What is taken, over all services: what nodes have, published ports, addresses. Follows the store and plans that are not written yet: each row counts as it was
- * put last.
+ * Tracks cluster-wide usage of node resources, published ports and addresses. It reflects the
+ * latest version of each row, whether stored or only planned.
  */
 export class PlanState {
   readonly nodeLoads = new NodeLoads();
-  readonly networks = new Networks();
+  readonly networks = new NetworkAllocator();
   readonly ports = new PublishedPorts();
   /** Unfinished tasks. */
   readonly #tasks = new Map<string, TaskRow>();
   readonly #services = new Map<string, ServiceRow>();
 
-  /** Tasks that take the place of those of lost nodes and do not run yet. */
+  /** Number of replacements for tasks of lost nodes that are not running yet. */
   #recovering = 0;
-  /** Those that take the place of others for the sake of balance. */
+  /** Number of replacements for rebalanced tasks that are not running yet. */
   #rebalancing = 0;
 
   /** Whether more tasks of lost nodes can be replaced now. */
   get canRecover(): boolean {
-    return this.#recovering < maxRecoveringPerNode * Math.max(1, this.nodeLoads.ready);
+    return this.#recovering < MAX_RECOVERING_PER_NODE * Math.max(1, this.nodeLoads.ready);
   }
 
-  /** Whether so many tasks of lost nodes are being replaced that whatever can wait should. */
+  /** Whether so many failovers are in progress that non-urgent work should be deferred. */
   get isBusyRecovering(): boolean {
-    return this.#recovering >= busyRecovering;
+    return this.#recovering >= BUSY_RECOVERY_THRESHOLD;
   }
 
-  /** Whether one more task can be moved for the sake of balance. */
+  /** Whether another rebalancing move can start. */
   get canRebalance(): boolean {
-    return this.#rebalancing < Math.max(1, this.nodeLoads.ready / nodesPerMove);
+    return this.#rebalancing < Math.max(1, this.nodeLoads.ready / NODES_PER_MOVE);
   }
 
   putNode(node: NodeRow): void {
@@ -48,8 +48,8 @@ export class PlanState {
     if (after === undefined) this.#tasks.delete(id);
     else this.#tasks.set(id, after);
     this.nodeLoads.change(before, after);
-    this.#recovering += comesUp(after, "node-down") - comesUp(before, "node-down");
-    this.#rebalancing += comesUp(after, "rebalance") - comesUp(before, "rebalance");
+    this.#recovering += countStarting(after, "node-down") - countStarting(before, "node-down");
+    this.#rebalancing += countStarting(after, "rebalance") - countStarting(before, "rebalance");
     if (before?.networks === after?.networks) return;
     for (const { networkId, addresses } of before?.networks ?? []) this.networks.mark(networkId, addresses, false);
     for (const { networkId, addresses } of after?.networks ?? []) this.networks.mark(networkId, addresses, true);
@@ -65,8 +65,11 @@ export class PlanState {
   }
 }
 
-/** Whether a task made for this reason is on its way. One that fits nowhere keeps no node busy. */
-function comesUp(task: TaskRow | undefined, by: TaskReasonBy): 0 | 1 {
+/**
+ * Returns 1 if the task was created for this reason and is starting. Pending tasks do not count,
+ * since they put no load on a node.
+ */
+function countStarting(task: TaskRow | undefined, by: TaskReasonBy): 0 | 1 {
   if (task?.reason?.by !== by || !isWanted(task)) return 0;
   return isRunning(task) || task.status.state === "pending" ? 0 : 1;
 }

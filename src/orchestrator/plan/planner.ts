@@ -2,45 +2,51 @@ import { differences } from "../../lib/util/cow-diff.ts";
 import { CowTree } from "../../lib/util/cow-tree.ts";
 import type { NetworkRow, NodeRow, ServiceRow, SwarmChange, TaskRow } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
-import { Agenda } from "./agenda.ts";
+import { PlanQueue } from "./plan-queue.ts";
 import { allocateNetwork } from "./allocate-network.ts";
 import { Draft, type PlanContext, withoutTimes } from "./draft.ts";
 import { REBALANCE_LABEL } from "./labels.ts";
-import { defaultTaskHistory, lostSuccessionPauseMs, maxLostSuccessionMs } from "./limits.ts";
-import type { Networks } from "./networks.ts";
+import { DEFAULT_TASK_HISTORY, LOST_SHUTDOWN_DELAY_MS, MAX_LOST_SHUTDOWN_DELAY_MS } from "./limits.ts";
+import type { NetworkAllocator } from "./networks.ts";
 import { isUnplaced } from "./place.ts";
 import { PlanState } from "./plan-state.ts";
 import { planRemoval } from "./removal.ts";
 import { planService } from "./service.ts";
-import { ServiceTasks, slotOf } from "./service-tasks.ts";
+import { ServiceTasks, getSlotKey } from "./service-tasks.ts";
 import { hasEnded, isRunning, isWanted } from "./states.ts";
 import { needsSlotData } from "./volumes.ts";
 
 type PlannerOptions = Pick<PlanContext, "newId" | "nextRun" | "silentAgents">;
 
 /**
- * Decides what has to change in the store, a service at a time. It sees the store as one view after the other and looks at what differs between them, so that
- * its work grows with what happens and not with what is there.
+ * Computes the changes needed to reach the desired state, one service at a time. It diffs
+ * consecutive views of the store, so its cost depends on the rate of change and not on the cluster
+ * size.
  */
 export class Planner {
   readonly #planState = new PlanState();
-  readonly #agenda = new Agenda();
-  /** Services with tasks for which there is no node. */
+  readonly #queue = new PlanQueue();
+  /** Services with unschedulable tasks. */
   readonly #waiting = new Set<string>();
-  /** Services with a task on each node. */
+  /** Global services and global jobs. */
   readonly #global = new Set<string>();
-  /** Services that are spread anew when nodes change. */
+  /** Services that are rebalanced when nodes change. */
   readonly #balanced = new Set<string>();
-  /** Services in which something waits for a task that comes up. */
-  readonly #expectant = new Set<string>();
-  /** Those of them in which it is tasks of lost nodes alone that wait to be followed. */
-  readonly #patient = new Set<string>();
-  /** Patient services in which a task has come up. */
-  readonly #followed = new Set<string>();
-  /** Tasks by their services, as of the last view: to look them up one by one would take longer than most plans. */
+  /** Services that must be replanned when one of their tasks starts running. */
+  readonly #awaitingStart = new Set<string>();
+  /**
+   * The subset of `#awaitingStart` that is waiting only for replacements of tasks on lost nodes.
+   */
+  readonly #awaitingFailover = new Set<string>();
+  /** Services in `#awaitingFailover` in which a replacement has started running. */
+  readonly #failedOver = new Set<string>();
+  /**
+   * Tasks by service, as of the last view. Cached because looking them up would take longer than
+   * most plans.
+   */
   readonly #tasks = new Map<string, ServiceTasks>();
   readonly #options: PlannerOptions;
-  /** Whether there may be networks without addresses that can get some. */
+  /** Whether some networks may need subnet allocation. */
   #newNetworks = false;
   #view: SwarmView | undefined;
 
@@ -48,19 +54,22 @@ export class Planner {
     this.#options = options;
   }
 
-  /** When there is something to plan, milliseconds since 1970; 0: now. */
+  /** When the next plan is due, in Unix milliseconds, or 0 for now. */
   get due(): number {
-    return this.#agenda.due;
+    return this.#queue.due;
   }
 
-  /** Takes in what has changed. Goes through it piece by piece; nothing may be planned before the end. */
-  *absorb(view: SwarmView): Generator<void, void> {
+  /**
+   * Applies the changes since the previous view, yielding after each one. The generator must finish
+   * before anything is planned.
+   */
+  *applyView(view: SwarmView): Generator<void, void> {
     const before = this.#view;
     this.#view = view;
     for (const { key, after } of differences(before?.networks ?? new CowTree<NetworkRow>().freeze(), view.networks)) {
       this.#planState.networks.put(key, after);
       this.#newNetworks = true;
-      for (const id of this.#waiting) this.#agenda.add(id);
+      for (const id of this.#waiting) this.#queue.add(id);
       yield;
     }
     for (const { key, after } of differences(before?.nodes ?? new CowTree<NodeRow>().freeze(), view.nodes)) {
@@ -68,14 +77,14 @@ export class Planner {
       else this.#planState.putNode(after);
       for (const task of view.tasksOfNode(key)) {
         this.#tasks.get(task.serviceId)?.markDirty(task);
-        this.#agenda.add(task.serviceId);
+        this.#queue.add(task.serviceId);
       }
-      for (const id of this.#waiting) this.#agenda.add(id);
-      for (const id of [...this.#global, ...this.#balanced]) this.#agenda.add(id);
+      for (const id of this.#waiting) this.#queue.add(id);
+      for (const id of [...this.#global, ...this.#balanced]) this.#queue.add(id);
       yield;
     }
     for (const { key, after } of differences(before?.services ?? new CowTree<ServiceRow>().freeze(), view.services)) {
-      this.#agenda.add(key);
+      this.#queue.add(key);
       this.#tasks.get(key)?.markAllDirty();
       this.#planState.putService(key, after);
       if (after?.spec.Mode.Global !== undefined || after?.spec.Mode.GlobalJob !== undefined) this.#global.add(key);
@@ -86,26 +95,28 @@ export class Planner {
     }
     for (const { key, before: old, after } of differences(before?.tasks ?? new CowTree<TaskRow>().freeze(), view.tasks)) {
       this.#planState.putTask(key, after);
-      this.#keep(old, after);
-      // Rows that come and go do so by plans; those that a new leader finds may be of a service that is gone.
-      if (before === undefined && after !== undefined) this.#agenda.add(after.serviceId);
-      else if (old !== undefined && after !== undefined && this.#matters(old, after)) this.#agenda.add(after.serviceId);
-      if (old !== undefined && !hasEnded(old) && (after === undefined || hasEnded(after))) for (const id of this.#waiting) this.#agenda.add(id);
+      this.#indexTask(old, after);
+      // Only plans create and delete tasks, so that needs no replan. However, a new leader may find
+      // tasks of a deleted service.
+      if (before === undefined && after !== undefined) this.#queue.add(after.serviceId);
+      else if (old !== undefined && after !== undefined && this.#requiresReplan(old, after)) this.#queue.add(after.serviceId);
+      if (old !== undefined && !hasEnded(old) && (after === undefined || hasEnded(after))) for (const id of this.#waiting) this.#queue.add(id);
       yield;
     }
   }
 
   /**
-   * Whether a plan may look different after this change. What a task goes through on its way up changes none, but that it is ready to take over, or runs where that
-   * is waited for: otherwise a service would be planned again for each task that comes up.
+   * Returns whether a task's state change requires replanning its service. Startup transitions are
+   * ignored unless the task is ready to take over or the service is waiting for it to run.
+   * Otherwise every starting task would trigger a replan.
    */
-  #matters(before: TaskRow, after: TaskRow): boolean {
+  #requiresReplan(before: TaskRow, after: TaskRow): boolean {
     if (before.status.state === after.status.state) return false;
     if (hasEnded(after) || (after.desiredState === "ready" && after.status.state === "ready")) return true;
     if (isRunning(after) && this.#needsBinding(after)) return true;
-    if (!isRunning(after) || !this.#expectant.has(after.serviceId)) return false;
-    if (!this.#patient.has(after.serviceId)) return true;
-    this.#followed.add(after.serviceId);
+    if (!isRunning(after) || !this.#awaitingStart.has(after.serviceId)) return false;
+    if (!this.#awaitingFailover.has(after.serviceId)) return true;
+    this.#failedOver.add(after.serviceId);
     return false;
   }
 
@@ -115,20 +126,23 @@ export class Planner {
     return service !== undefined && needsSlotData(service, task) && service.volumeBindings?.[task.slot]?.nodeId !== task.nodeId;
   }
 
-  #keep(before: TaskRow | undefined, after: TaskRow | undefined): void {
+  #indexTask(before: TaskRow | undefined, after: TaskRow | undefined): void {
     const serviceId = (after ?? before)?.serviceId ?? "";
     const tasks = this.#tasks.get(serviceId) ?? new ServiceTasks();
-    if (before !== undefined && (after === undefined || slotOf(before) !== slotOf(after))) tasks.delete(before);
+    if (before !== undefined && (after === undefined || getSlotKey(before) !== getSlotKey(after))) tasks.delete(before);
     if (after !== undefined) tasks.put(after);
     if (tasks.slots.size === 0) this.#tasks.delete(serviceId);
     else this.#tasks.set(serviceId, tasks);
   }
 
-  get addresses(): Networks {
+  get addresses(): NetworkAllocator {
     return this.#planState.networks;
   }
 
-  /** What networks lack. Comes before services are planned, which need it. */
+  /**
+   * Returns the changes that allocate subnets to networks. Call this before planning services,
+   * which depend on them.
+   */
   networks(): readonly SwarmChange[] {
     const { cluster, nodes } = this.#view ?? {};
     if (!this.#newNetworks || cluster === undefined || nodes === undefined) return [];
@@ -137,7 +151,7 @@ export class Planner {
       const allocated = allocateNetwork(row, this.#planState.networks, { cluster, nodes });
       if (allocated === undefined) return [];
       if ("fault" in allocated) {
-        this.#planState.networks.refuse(row.id, allocated.fault);
+        this.#planState.networks.recordFailure(row.id, allocated.fault);
         return [];
       }
       this.#planState.networks.put(row.id, allocated);
@@ -145,59 +159,62 @@ export class Planner {
     });
   }
 
-  /** What is to be changed for the next service that needs it; `undefined`: nothing is left to do now. `now` stays the same until the changes are written. */
+  /**
+   * Plans the next due service and returns its changes, or `undefined` if none is due. `now` must
+   * not change until the changes are written.
+   */
   next(now: number): readonly SwarmChange[] | undefined {
-    const pauseMs = this.#planState.isBusyRecovering ? maxLostSuccessionMs : lostSuccessionPauseMs;
-    for (const followed of this.#followed) this.#agenda.addBy(followed, now + pauseMs);
-    this.#followed.clear();
-    const id = this.#agenda.take(now);
+    const pauseMs = this.#planState.isBusyRecovering ? MAX_LOST_SHUTDOWN_DELAY_MS : LOST_SHUTDOWN_DELAY_MS;
+    for (const serviceId of this.#failedOver) this.#queue.addBy(serviceId, now + pauseMs);
+    this.#failedOver.clear();
+    const id = this.#queue.take(now);
     const view = this.#view;
     if (id === undefined || view === undefined) return undefined;
     const tasks = this.#tasks.get(id) ?? new ServiceTasks();
     const service = view.services.get(id);
     if (service === undefined) {
-      this.#agenda.addAt(id, Number.POSITIVE_INFINITY);
+      this.#queue.addAt(id, Number.POSITIVE_INFINITY);
       this.#waiting.delete(id);
-      this.#expectant.delete(id);
-      this.#patient.delete(id);
+      this.#awaitingStart.delete(id);
+      this.#awaitingFailover.delete(id);
       return planRemoval(tasks.takeDirty(), this.#planState, { now, index: view.index });
     }
-    const taskHistory = view.cluster?.spec.Orchestration.TaskHistoryRetentionLimit ?? defaultTaskHistory;
+    const taskHistory = view.cluster?.spec.Orchestration.TaskHistoryRetentionLimit ?? DEFAULT_TASK_HISTORY;
     const draft = new Draft({ now, index: view.index, taskHistory, ...this.#options }, this.#planState, service, tasks);
     planService(draft);
-    this.#agenda.addAt(id, draft.lookAgainAt);
-    this.#noteWaits(draft);
+    this.#queue.addAt(id, draft.replanAt);
+    this.#recordWaits(draft);
     return draft.changes();
   }
 
-  #noteWaits(draft: Draft): void {
+  #recordWaits(draft: Draft): void {
     const { service } = draft;
     const slots = draft.openSlots().map(([, slot]) => slot);
-    const passing = slots.map((slot) => slot.filter(isWanted)).filter(({ length }) => length > 1);
+    const handovers = slots.map((slot) => slot.filter(isWanted)).filter(({ length }) => length > 1);
     const isChanging = isUpdating(service) || isBalanced(service);
-    mark(
+    setMembership(
       this.#waiting,
       service.id,
       slots.some((slot) => slot.some(isUnplaced)),
     );
-    mark(this.#expectant, service.id, isChanging || passing.length > 0);
-    mark(this.#patient, service.id, !isChanging && passing.every(([, ...older]) => older.every((task) => draft.standing(task).kind === "lost")));
+    setMembership(this.#awaitingStart, service.id, isChanging || handovers.length > 0);
+    setMembership(this.#awaitingFailover, service.id, !isChanging && handovers.every(([, ...older]) => older.every((task) => draft.getFitness(task).kind === "lost")));
   }
 
-  /** Has services planned again whose changes were refused: somebody was faster. */
-  again(changes: readonly SwarmChange[]): void {
+  /** Requeues the objects whose changes were rejected because of a concurrent write. */
+  requeue(changes: readonly SwarmChange[]): void {
     for (const change of changes) {
       const id = "put" in change ? change.put.id : change.delete;
       if (change.table === "networks") {
         this.#newNetworks = true;
         this.#planState.networks.put(id, this.#view?.networks.get(id));
       } else if (change.table === "services") {
-        this.#agenda.add(id);
+        this.#queue.add(id);
         this.#planState.putService(id, this.#view?.services.get(id));
       } else if (change.table === "tasks") {
         const task = this.#view?.tasks.get(id);
         const serviceId = "put" in change ? change.put.serviceId : task?.serviceId;
-        if (serviceId !== undefined) this.#agenda.add(serviceId);
+        if (serviceId !== undefined) this.#queue.add(serviceId);
         if (task !== undefined) this.#tasks.get(task.serviceId)?.markDirty(task);
         this.#planState.putTask(id, task);
       }
@@ -213,7 +230,7 @@ function isUpdating({ updateStatus }: ServiceRow): boolean {
   return updateStatus?.state === "updating" || updateStatus?.state === "rollback_started";
 }
 
-function mark(ids: Set<string>, id: string, belongs: boolean): void {
+function setMembership(ids: Set<string>, id: string, belongs: boolean): void {
   if (belongs) ids.add(id);
   else ids.delete(id);
 }

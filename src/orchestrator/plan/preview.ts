@@ -1,12 +1,15 @@
 import type { RebalancePlan, TaskRow } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
-import { bestMove, fixedBecause } from "./balance.ts";
-import { maxPreviewedMoves } from "./limits.ts";
+import { findBestMove, getUnmovableReason } from "./balance.ts";
+import { MAX_PREVIEWED_MOVES } from "./limits.ts";
 import type { Host } from "./node-loads.ts";
 import { PlanState } from "./plan-state.ts";
 import { hasEnded, isRunning, isWanted } from "./states.ts";
 
-/** Which tasks rebalancing would move now, and which services it would leave alone. Changes nothing; stops after each piece of work. */
+/**
+ * Computes which tasks rebalancing would move and which services it would skip, without changing
+ * anything. Yields after each unit of work.
+ */
 export function* previewRebalancing(view: SwarmView, serviceIds: readonly string[]): Generator<void, RebalancePlan> {
   const planState = new PlanState();
   for (const [id, network] of view.networks.entries()) planState.networks.put(id, network);
@@ -20,25 +23,25 @@ export function* previewRebalancing(view: SwarmView, serviceIds: readonly string
   for (const id of serviceIds) {
     const service = view.services.get(id);
     if (service === undefined) continue;
-    const why = fixedBecause(service);
+    const why = getUnmovableReason(service);
     if (why !== undefined) {
       fixed.push({ service: service.spec.Name, because: why });
       continue;
     }
     const tasks = new Map(view.tasksOfService(id).flatMap((task) => (isWanted(task) && isRunning(task) ? [[task.id, task] as const] : [])));
-    while (moves.length < maxPreviewedMoves) {
-      const move = bestMove(service, [...tasks.values()], { planState, all: true });
+    while (moves.length < MAX_PREVIEWED_MOVES) {
+      const move = findBestMove(service, [...tasks.values()], { planState, all: true });
       if (move === undefined) break;
       const moved: TaskRow = { ...move.task, nodeId: move.to.node.id };
       tasks.set(moved.id, moved);
       planState.putTask(moved.id, moved);
-      moves.push({ service: service.spec.Name, task: `${service.spec.Name}.${moved.slot}`, from: nameOf(move.from), to: nameOf(move.to) });
+      moves.push({ service: service.spec.Name, task: `${service.spec.Name}.${moved.slot}`, from: getHostName(move.from), to: getHostName(move.to) });
       yield;
     }
   }
   return { moves, fixed };
 }
 
-function nameOf({ node }: Host): string {
+function getHostName({ node }: Host): string {
   return node.description?.Hostname || node.id;
 }

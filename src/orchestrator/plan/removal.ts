@@ -3,7 +3,7 @@ import { type PlanContext, withoutTimes } from "./draft.ts";
 import type { PlanState } from "./plan-state.ts";
 import { hasEnded, rank } from "./states.ts";
 
-/** Has the tasks of a removed service stopped, and deletes those that have. */
+/** Stops the tasks of a removed service and deletes those that have ended. */
 export function planRemoval(tasks: readonly TaskRow[], planState: PlanState, { now, index }: Pick<PlanContext, "now" | "index">): readonly SwarmChange[] {
   return tasks.flatMap((task): readonly SwarmChange[] => {
     if (hasEnded(task) || rank(task.status.state) < rank("assigned") || planState.nodeLoads.host(task.nodeId) === undefined) {

@@ -1,21 +1,21 @@
 import type { Draft } from "./draft.ts";
-import { maxNewTasks } from "./limits.ts";
+import { MAX_NEW_TASKS } from "./limits.ts";
 import { addTask } from "./new-task.ts";
-import { isSpent } from "./restart.ts";
+import { isSlotExhausted } from "./restart.ts";
 import type { Slot, SlotKey } from "./service-tasks.ts";
 import { isRunning, isWanted } from "./states.ts";
 import { isStateful } from "./volumes.ts";
 
-/** Makes tasks for replicas that are missing, in the lowest free slots, and removes those that are too many. */
+/** Creates tasks for missing replicas in the lowest free slots, and removes surplus replicas. */
 export function planReplicas(draft: Draft): void {
   const replicas = draft.service.spec.Mode.Replicated?.Replicas ?? 1;
-  const isUsed = ([, slot]: readonly [SlotKey, Slot]): boolean => slot.some(isWanted) || isSpent(slot);
+  const isUsed = ([, slot]: readonly [SlotKey, Slot]): boolean => slot.some(isWanted) || isSlotExhausted(slot);
   if (draft.settled + draft.openSlots().filter(isUsed).length === replicas) return;
   const used = draft.slots().filter(isUsed);
   if (used.length > replicas) return removeSurplus(draft, used, used.length - replicas);
   const taken = new Set(used.map(([key]) => key));
-  const missing = Math.min(replicas - used.length, maxNewTasks);
-  if (missing < replicas - used.length) draft.lookAgain(draft.context.now);
+  const missing = Math.min(replicas - used.length, MAX_NEW_TASKS);
+  if (missing < replicas - used.length) draft.scheduleReplan(draft.context.now);
   for (const slot of chooseFreeSlots(draft, taken, missing)) {
     addTask(draft, { slot, desiredState: "running", by: "scale", message: `the service asks for ${replicas} ${replicas === 1 ? "replica" : "replicas"}` });
   }
@@ -36,11 +36,11 @@ function chooseFreeSlots({ service }: Draft, taken: ReadonlySet<SlotKey>, count:
 function removeSurplus(draft: Draft, used: readonly (readonly [SlotKey, Slot])[], count: number): void {
   const ranked = used.map(([key, slot]) => {
     const task = slot.find(isWanted);
-    const load = task === undefined ? 0 : (draft.planState.nodeLoads.host(task.nodeId)?.tasksOf(task.serviceId) ?? 0);
+    const load = task === undefined ? 0 : (draft.planState.nodeLoads.host(task.nodeId)?.countTasks(task.serviceId) ?? 0);
     return {
       slot,
       number: Number(key),
-      idle: slot.some((other) => isWanted(other) && isRunning(other) && draft.standing(other).kind !== "lost") ? 0 : 1,
+      idle: slot.some((other) => isWanted(other) && isRunning(other) && draft.getFitness(other).kind !== "lost") ? 0 : 1,
       load,
     };
   });

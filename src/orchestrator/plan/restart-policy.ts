@@ -1,52 +1,55 @@
 import type { ServiceRow, TaskRestarts, TaskRow } from "../../model/index.ts";
-import { defaultMonitorMs, defaultRestartDelayMs, maxRestartDelayMs, maxRestartTimes, patientRestarts } from "./limits.ts";
+import { DEFAULT_MONITOR_MS, DEFAULT_RESTART_DELAY_MS, MAX_RESTART_DELAY_MS, MAX_RESTART_TIMESTAMPS, RESTARTS_BEFORE_BACKOFF } from "./limits.ts";
 import { nanosToMs } from "./states.ts";
 
-/** Whether another task may follow one that is over, or that its node has to give up. */
+/**
+ * Returns whether the restart policy allows replacing a task that has ended or must leave its node.
+ */
 export function mayRestart(task: TaskRow, now: number): boolean {
   const { Condition = "any", MaxAttempts = 0, Window = 0 } = task.spec.RestartPolicy ?? {};
-  // A job is done when it has completed, whatever its policy says.
+  // A completed job task is never restarted, regardless of the policy.
   const onFailure = Condition === "on-failure" || task.jobIteration !== undefined;
   if (Condition === "none" || (onFailure && task.status.state === "complete")) return false;
   if (MaxAttempts === 0) return true;
   const { count, times } = task.restarts ?? { count: 0, times: [] };
   if (Window === 0) return count < MaxAttempts;
-  // Of very many attempts only the last are kept: as many as may be in a part of the window.
-  const kept = Math.min(MaxAttempts, maxRestartTimes);
+  // Only the most recent restart times are stored, so scale the window down proportionally.
+  const kept = Math.min(MaxAttempts, MAX_RESTART_TIMESTAMPS);
   const windowMs = (nanosToMs(Window) * kept) / MaxAttempts;
   return times.filter((at) => now - at < windowMs).length < kept;
 }
 
 /**
- * Pause before the next task, milliseconds. One that the user gave is kept. Without one, a task is followed at once: a single death may come from outside. Only
- * when one after the other dies soon after its start the next has to wait, longer and longer.
+ * Returns the restart delay in milliseconds. A configured delay always applies. Otherwise the first
+ * restart is immediate, since a single exit may have an external cause, and consecutive early exits
+ * back off exponentially.
  */
 export function restartDelayMs(task: TaskRow): number {
-  const given = task.spec.RestartPolicy?.Delay;
-  if (given !== undefined) return nanosToMs(given);
-  const inRow = failuresInRow(task);
+  const configured = task.spec.RestartPolicy?.Delay;
+  if (configured !== undefined) return nanosToMs(configured);
+  const inRow = countConsecutiveFailures(task);
   if (inRow <= 1) return 0;
-  return Math.min(maxRestartDelayMs, defaultRestartDelayMs * 2 ** Math.max(0, inRow - patientRestarts));
+  return Math.min(MAX_RESTART_DELAY_MS, DEFAULT_RESTART_DELAY_MS * 2 ** Math.max(0, inRow - RESTARTS_BEFORE_BACKOFF));
 }
 
-/** How many tasks of a slot have ended soon after their start by now, one after the other. */
-function failuresInRow({ status, restarts }: TaskRow): number {
-  const worked = status.startedAt !== undefined && status.at - status.startedAt >= defaultRestartDelayMs;
-  return worked ? 0 : (restarts?.inRow ?? 0) + 1;
+/** Counts the consecutive tasks in a slot that ended soon after starting. */
+function countConsecutiveFailures({ status, restarts }: TaskRow): number {
+  const wasStable = status.startedAt !== undefined && status.at - status.startedAt >= DEFAULT_RESTART_DELAY_MS;
+  return wasStable ? 0 : (restarts?.inRow ?? 0) + 1;
 }
 
-/** What the next task knows of those before it. */
+/** Returns the restart history for the replacement task. */
 export function nextRestarts(task: TaskRow, service: ServiceRow, now: number): TaskRestarts {
   const { count, times, earlyAt } = task.restarts ?? { count: 0, times: [] };
   const early = endedEarly(task, service) ? task.status.at : earlyAt;
-  const kept = (task.spec.RestartPolicy?.Window ?? 0) === 0 ? [] : [now, ...times].slice(0, maxRestartTimes);
-  const inRow = failuresInRow(task);
+  const kept = (task.spec.RestartPolicy?.Window ?? 0) === 0 ? [] : [now, ...times].slice(0, MAX_RESTART_TIMESTAMPS);
+  const inRow = countConsecutiveFailures(task);
   return { count: count + 1, times: kept, ...(early === undefined ? {} : { earlyAt: early }), ...(inRow === 0 ? {} : { inRow }) };
 }
 
-/** Whether a task that is over was so within the time for which an update watches new ones. */
+/** Returns whether a finished task ended within the update monitor period. */
 export function endedEarly({ status }: TaskRow, { spec, updateStatus }: ServiceRow): boolean {
   const config = updateStatus?.state.startsWith("rollback") === true ? spec.RollbackConfig : spec.UpdateConfig;
-  const monitorMs = config?.Monitor === undefined ? defaultMonitorMs : nanosToMs(config.Monitor);
+  const monitorMs = config?.Monitor === undefined ? DEFAULT_MONITOR_MS : nanosToMs(config.Monitor);
   return status.startedAt === undefined || status.at - status.startedAt < monitorMs;
 }

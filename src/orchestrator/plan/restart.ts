@@ -1,29 +1,34 @@
 import type { TaskRow } from "../../model/index.ts";
 import type { Draft } from "./draft.ts";
 import type { Fitness } from "./fitness.ts";
-import { recoveryPauseMs } from "./limits.ts";
+import { RECOVERY_PAUSE_MS } from "./limits.ts";
 import { addTask } from "./new-task.ts";
 import { mayRestart, nextRestarts, restartDelayMs } from "./restart-policy.ts";
 import type { Slot } from "./service-tasks.ts";
 import { hasEnded, isRunning, isWanted } from "./states.ts";
 import { needsSlotData } from "./volumes.ts";
 
-/** Has a task follow each that is over, and each that cannot stay where it is, as far as the restart policy allows. */
+/**
+ * Replaces tasks that have ended or cannot stay on their node, as far as the restart policy allows.
+ */
 export function planRestarts(draft: Draft): void {
   for (const [, slot] of draft.openSlots()) {
-    for (const line of linesOf(slot)) {
-      const [newest, ...older] = line.filter(isWanted);
-      if (newest === undefined || line.some(isDone)) continue;
+    for (const chain of splitByJobRun(slot)) {
+      const [newest, ...older] = chain.filter(isWanted);
+      if (newest === undefined || chain.some(isCompletedJobTask)) continue;
       for (const task of older) if (hasEnded(task)) draft.stop(task, { by: "restart", message: "another task has followed it" });
-      if (hasEnded(newest)) followEnded(draft, newest);
-      // A task of a global service has no other place to go.
-      else if (newest.slot !== 0) followMoved(draft, newest, draft.standing(newest));
+      if (hasEnded(newest)) replaceEndedTask(draft, newest);
+      // A global task cannot move to another node.
+      else if (newest.slot !== 0) relocateTask(draft, newest, draft.getFitness(newest));
     }
   }
 }
 
-/** Tasks of a slot that follow each other, the newest first. Those of another run of a job are on their own. */
-export function linesOf(slot: Slot): readonly Slot[] {
+/**
+ * Splits a slot into chains of tasks that replace each other, newest first. Each job run is a
+ * separate chain.
+ */
+export function splitByJobRun(slot: Slot): readonly Slot[] {
   const [first] = slot;
   if (first === undefined) return [];
   if (first.jobIteration === undefined || slot.every(({ jobIteration }) => jobIteration === first.jobIteration)) return [slot];
@@ -31,15 +36,15 @@ export function linesOf(slot: Slot): readonly Slot[] {
   return runs.map((run) => slot.filter(({ jobIteration }) => jobIteration === run));
 }
 
-/** Of a job: nothing has to follow. */
-function isDone({ jobIteration, status }: TaskRow): boolean {
+/** Returns whether this is a completed job task, which needs no replacement. */
+function isCompletedJobTask({ jobIteration, status }: TaskRow): boolean {
   return jobIteration !== undefined && status.state === "complete";
 }
 
-function followEnded(draft: Draft, task: TaskRow): void {
+function replaceEndedTask(draft: Draft, task: TaskRow): void {
   const { now } = draft.context;
-  // It failed while it was prepared for a later start: that is waited for.
-  if (task.desiredState === "ready" && (task.notBefore ?? 0) > now) return draft.lookAgain(task.notBefore ?? 0);
+  // The task failed while being prepared for a delayed start, so wait out the delay.
+  if (task.desiredState === "ready" && (task.notBefore ?? 0) > now) return draft.scheduleReplan(task.notBefore ?? 0);
   const ended = `${task.status.state}${task.status.error === "" ? "" : `: ${task.status.error}`}`;
   if (!mayRestart(task, now)) return draft.stop(task, { by: "policy", message: `${ended}; the restart policy allows no other task` });
   const delayMs = restartDelayMs(task);
@@ -56,38 +61,42 @@ function followEnded(draft: Draft, task: TaskRow): void {
 }
 
 /**
- * Without a delay: the task did nothing wrong. It stays wanted until the next one runs, so that it can go on if its node comes back before that, and so that a
- * service that is updated start-first is moved start-first.
+ * Replaces a task that must leave its node, with no restart delay since it did not fail. The old
+ * task stays wanted until the new one runs, so that it can continue if its node returns and so that
+ * start-first order is respected.
  */
-function followMoved(draft: Draft, task: TaskRow, standing: Fitness): void {
-  if (standing.kind === "good") return;
-  const { by, message } = causeOf(standing);
+function relocateTask(draft: Draft, task: TaskRow, fitness: Fitness): void {
+  if (fitness.kind === "good") return;
+  const { by, message } = getRelocationCause(fitness);
   // A bound task has nowhere else to go, so it is left running in case its node returns.
-  const awaitsNode = standing.kind === "lost" && draft.findNode(task.nodeId) !== undefined && needsSlotData(draft.service, task);
+  const awaitsNode = fitness.kind === "lost" && draft.findNode(task.nodeId) !== undefined && needsSlotData(draft.service, task);
   // The scheduler only takes back tasks that have not started, so placing one again is no restart.
   if (by !== "scheduler" && !mayRestart(task, draft.context.now)) {
     if (!awaitsNode) draft.stop(task, { by: "policy", message: `${message}; the restart policy allows no other task` });
     return;
   }
-  if (standing.kind === "lost" && !draft.planState.canRecover) return draft.lookAgain(draft.context.now + recoveryPauseMs);
-  if (!isRunning(task) || (standing.kind === "lost" && standing.gone && !awaitsNode)) draft.stop(task, { by, message });
+  if (fitness.kind === "lost" && !draft.planState.canRecover) return draft.scheduleReplan(draft.context.now + RECOVERY_PAUSE_MS);
+  if (!isRunning(task) || (fitness.kind === "lost" && fitness.gone && !awaitsNode)) draft.stop(task, { by, message });
   const startFirst = draft.service.spec.UpdateConfig?.Order === "start-first";
   addTask(draft, {
     slot: task.slot,
-    desiredState: standing.kind === "lost" || startFirst ? "running" : "ready",
+    desiredState: fitness.kind === "lost" || startFirst ? "running" : "ready",
     restarts: draft.isCurrent(task) ? task.restarts : undefined,
     by,
     message: `follows task ${task.id}: ${message}`,
   });
 }
 
-export function causeOf(standing: Exclude<Fitness, { readonly kind: "good" }>): Pick<Fitness & { readonly kind: "moving" }, "by" | "message"> {
-  if (standing.kind === "moving") return standing;
-  return { by: "node-down", message: standing.message ?? (standing.gone ? "node has left the cluster" : "node is down") };
+export function getRelocationCause(fitness: Exclude<Fitness, { readonly kind: "good" }>): Pick<Fitness & { readonly kind: "moving" }, "by" | "message"> {
+  if (fitness.kind === "moving") return fitness;
+  return { by: "node-down", message: fitness.message ?? (fitness.gone ? "node has left the cluster" : "node is down") };
 }
 
-/** A slot whose last task may not be followed by another: it counts as filled until the service asks for something else. */
-export function isSpent(slot: Slot): boolean {
+/**
+ * Returns whether the restart policy has given up on a slot. Such a slot counts as filled until the
+ * spec changes.
+ */
+export function isSlotExhausted(slot: Slot): boolean {
   const last = slot.find(({ desiredState }) => desiredState !== "remove");
   return last !== undefined && !isWanted(last) && last.reason?.by === "policy";
 }

@@ -1,8 +1,8 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import type { JobRun, ServiceRow, ServiceSpec, ServiceVersion, TaskRow, UpdateStatus } from "../../model/index.ts";
 import { CANARY_LABEL, UPDATE_DEADLINE_LABEL } from "./labels.ts";
-import { defaultMonitorMs, maxVersions } from "./limits.ts";
-import { scheduleOf } from "./schedule.ts";
+import { DEFAULT_MONITOR_MS, MAX_SERVICE_VERSIONS } from "./limits.ts";
+import { getJobSchedule } from "./schedule.ts";
 import { classifyChange, haveSameWorkload, type SpecChange } from "./spec-changes.ts";
 import { hasEnded, isRunning, isWanted, nanosToMs } from "./states.ts";
 
@@ -46,7 +46,7 @@ export function rollBackService(service: ServiceRow, context: RevisionContext, n
   if (version !== undefined) target = withVersion(service, version, context.at, isHealthy(service, context));
   else if (number === undefined && previousSpec !== undefined) target = { ...service, spec: previousSpec, specIndex: previousSpecIndex };
   else return undefined;
-  const updateStatus = statusAt("rollback_started", "manually requested rollback", context.at);
+  const updateStatus = createUpdateStatus("rollback_started", "manually requested rollback", context.at);
   return { ...target, ...asPrevious(service), updateStatus, job: jobAfterEdit(service, target.spec, context.at, false) };
 }
 
@@ -57,16 +57,16 @@ export function rollBackService(service: ServiceRow, context: RevisionContext, n
 export function revertService(service: ServiceRow, at: number, message: string): ServiceRow | undefined {
   const version = lastHealthyVersion(service) ?? service.versions.at(-1);
   if (version === undefined) return undefined;
-  const updateStatus = statusAt("rollback_started", message, at);
+  const updateStatus = createUpdateStatus("rollback_started", message, at);
   return { ...withVersion(service, version, at, false), previousSpec: undefined, previousSpecIndex: undefined, updateStatus };
 }
 
 /** Resumes an update that has paused after its canaries. */
 export function promoteService(service: ServiceRow, at: number): ServiceRow {
-  return { ...service, promotedIndex: service.specIndex, updateStatus: statusAt("updating", "update in progress", at) };
+  return { ...service, promotedIndex: service.specIndex, updateStatus: createUpdateStatus("updating", "update in progress", at) };
 }
 
-export function statusAt(state: UpdateStatus["state"], message: string, at: number): UpdateStatus {
+export function createUpdateStatus(state: UpdateStatus["state"], message: string, at: number): UpdateStatus {
   return { state, startedAt: at, completedAt: undefined, message };
 }
 
@@ -79,18 +79,21 @@ function nextSpecIndex({ specIndex, modifyIndex }: ServiceRow): number {
   return Math.max(specIndex + 1, modifyIndex);
 }
 
-/** An unfinished update survives an edit that leaves the workload alone. */
+/**
+ * Returns the update status after an edit. An unfinished update continues if the workload is
+ * unchanged.
+ */
 function statusAfterEdit({ updateStatus, spec: before }: ServiceRow, after: ServiceSpec, change: SpecChange): UpdateStatus | undefined {
   if (updateStatus === undefined || updateStatus.completedAt !== undefined || change === "workload") return undefined;
   const { state, startedAt } = updateStatus;
-  if (change === "none" && deepEqual(pauseRulesOf(before), pauseRulesOf(after))) return updateStatus;
+  if (change === "none" && deepEqual(getPauseRules(before), getPauseRules(after))) return updateStatus;
   // The reason for a pause may be gone. If it is not, the planner pauses the update again.
-  if (state === "paused") return statusAt("updating", "update in progress", startedAt);
-  return state === "rollback_paused" ? statusAt("rollback_started", "rollback resumed", startedAt) : updateStatus;
+  if (state === "paused") return createUpdateStatus("updating", "update in progress", startedAt);
+  return state === "rollback_paused" ? createUpdateStatus("rollback_started", "rollback resumed", startedAt) : updateStatus;
 }
 
 /** Returns the settings that decide whether an update pauses. */
-function pauseRulesOf({ Labels, UpdateConfig, RollbackConfig }: ServiceSpec): readonly unknown[] {
+function getPauseRules({ Labels, UpdateConfig, RollbackConfig }: ServiceSpec): readonly unknown[] {
   const failureRules = [UpdateConfig, RollbackConfig].map((config) => [config?.FailureAction ?? "pause", config?.MaxFailureRatio ?? 0]);
   return [Labels[CANARY_LABEL], Labels[UPDATE_DEADLINE_LABEL], failureRules];
 }
@@ -99,17 +102,17 @@ function pauseRulesOf({ Labels, UpdateConfig, RollbackConfig }: ServiceSpec): re
 function jobAfterEdit(service: ServiceRow, spec: ServiceSpec, at: number, isForced: boolean): JobRun | undefined {
   const { job, spec: before } = service;
   if (job === undefined) return undefined;
-  const [oldSchedule, schedule] = [scheduleOf(service), scheduleOf({ spec })];
-  const completionsOf = ({ Mode }: ServiceSpec): number => Mode.ReplicatedJob?.TotalCompletions ?? 1;
-  const isResized = completionsOf(before) !== completionsOf(spec);
-  const workOf = ({ TaskTemplate }: ServiceSpec): ServiceSpec["TaskTemplate"] => ({ ...TaskTemplate, RestartPolicy: {} });
-  const isChanged = isResized || !haveSameWorkload(workOf(before), workOf(spec));
+  const [oldSchedule, schedule] = [getJobSchedule(service), getJobSchedule({ spec })];
+  const getCompletions = ({ Mode }: ServiceSpec): number => Mode.ReplicatedJob?.TotalCompletions ?? 1;
+  const isResized = getCompletions(before) !== getCompletions(spec);
+  const getWorkload = ({ TaskTemplate }: ServiceSpec): ServiceSpec["TaskTemplate"] => ({ ...TaskTemplate, RestartPolicy: {} });
+  const isChanged = isResized || !haveSameWorkload(getWorkload(before), getWorkload(spec));
   if (isForced || (isChanged && !schedule.scheduled)) return { iteration: job.iteration + 1, startedAt: at };
   let next = job;
-  // Times that the new schedule names in the past are not missed runs.
+  // Past occurrences of the new schedule do not count as missed runs.
   if (schedule.expression !== oldSchedule.expression || schedule.timeZone !== oldSchedule.timeZone) next = { ...next, skippedAt: at };
   if (oldSchedule.scheduled && !schedule.scheduled && job.iteration === 0) return { ...next, completions: 0 };
-  return isResized ? { ...next, completions: job.completions ?? completionsOf(before) } : next;
+  return isResized ? { ...next, completions: job.completions ?? getCompletions(before) } : next;
 }
 
 /** Reports whether the current workload was rolled out completely and has proved to work. */
@@ -125,7 +128,7 @@ function isHealthy({ spec, specIndex, updateStatus }: ServiceRow, { at, listTask
   const current = tasks.filter((task) => currentIndexes.has(task.specIndex));
   // Without tasks of its own, a version is trusted unless its rollout has yet to begin.
   if (current.length === 0) return !tasks.some((task) => isWanted(task) && !hasEnded(task));
-  const monitorMs = spec.UpdateConfig?.Monitor === undefined ? defaultMonitorMs : nanosToMs(spec.UpdateConfig.Monitor);
+  const monitorMs = spec.UpdateConfig?.Monitor === undefined ? DEFAULT_MONITOR_MS : nanosToMs(spec.UpdateConfig.Monitor);
   return current.some((task) => {
     const { state, startedAt, at: changedAt } = task.status;
     if (task.jobIteration !== undefined && state === "complete") return true;
@@ -158,5 +161,5 @@ function withVersion(service: ServiceRow, version: ServiceVersion, at: number, w
 function addVersion({ spec, versions }: ServiceRow, at: number, wasHealthy: boolean): readonly ServiceVersion[] {
   const all = [{ number: (versions[0]?.number ?? 0) + 1, spec, at, ...(wasHealthy ? {} : { unhealthy: true }) }, ...versions];
   const healthyAt = all.findIndex(({ unhealthy }) => unhealthy !== true);
-  return healthyAt < maxVersions ? all.slice(0, maxVersions) : [...all.slice(0, maxVersions - 1), ...all.slice(healthyAt, healthyAt + 1)];
+  return healthyAt < MAX_SERVICE_VERSIONS ? all.slice(0, MAX_SERVICE_VERSIONS) : [...all.slice(0, MAX_SERVICE_VERSIONS - 1), ...all.slice(healthyAt, healthyAt + 1)];
 }

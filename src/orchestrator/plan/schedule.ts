@@ -1,7 +1,7 @@
 import type { ServiceRow, TaskRow } from "../../model/index.ts";
 import type { Draft } from "./draft.ts";
-import { OVERLAP_LABEL, SCHEDULE_LABEL, TIME_ZONE_LABEL, wordIn } from "./labels.ts";
-import { maxOverlappingRuns } from "./limits.ts";
+import { OVERLAP_LABEL, SCHEDULE_LABEL, TIME_ZONE_LABEL, getNormalizedLabel } from "./labels.ts";
+import { MAX_OVERLAPPING_RUNS } from "./limits.ts";
 import { hasEnded, isWanted } from "./states.ts";
 
 interface Schedule {
@@ -11,10 +11,10 @@ interface Schedule {
   readonly overlap: "forbid" | "allow" | "replace";
 }
 
-export function scheduleOf({ spec }: Pick<ServiceRow, "spec">): Schedule {
+export function getJobSchedule({ spec }: Pick<ServiceRow, "spec">): Schedule {
   const { Labels } = spec;
   const expression = Labels[SCHEDULE_LABEL] ?? "";
-  const overlap = wordIn(spec, OVERLAP_LABEL);
+  const overlap = getNormalizedLabel(spec, OVERLAP_LABEL);
   return {
     scheduled: expression !== "",
     expression,
@@ -23,19 +23,22 @@ export function scheduleOf({ spec }: Pick<ServiceRow, "spec">): Schedule {
   };
 }
 
-/** Begins the next run of a scheduled job when it is due. Of several that nobody was there to begin, one is made up for. */
+/**
+ * Starts the next run of a scheduled job when it is due. If several runs were missed, only one is
+ * started.
+ */
 export function planSchedule(draft: Draft): void {
-  const schedule = scheduleOf(draft.service);
+  const schedule = getJobSchedule(draft.service);
   const { now } = draft.context;
   if (!schedule.scheduled) return;
   const job = draft.service.job ?? { iteration: 0, startedAt: draft.service.createdAt };
   const due = draft.context.nextRun(schedule, Math.max(job.startedAt, job.skippedAt ?? 0));
   if (due === undefined) return;
-  if (due > now) return draft.lookAgain(due);
+  if (due > now) return draft.scheduleReplan(due);
   // A global task on a lost node would otherwise block all later runs.
-  const isActive = (task: TaskRow): boolean => isWanted(task) && !hasEnded(task) && !(task.slot === 0 && draft.standing(task).kind === "lost");
+  const isActive = (task: TaskRow): boolean => isWanted(task) && !hasEnded(task) && !(task.slot === 0 && draft.getFitness(task).kind === "lost");
   const runs = new Set(draft.slots().flatMap(([, slot]) => slot.filter(isActive).map(({ jobIteration }) => jobIteration)));
-  const skip = schedule.overlap === "allow" ? runs.size >= maxOverlappingRuns : schedule.overlap === "forbid" && runs.size > 0;
+  const skip = schedule.overlap === "allow" ? runs.size >= MAX_OVERLAPPING_RUNS : schedule.overlap === "forbid" && runs.size > 0;
   draft.changeService({ job: skip ? { ...job, skippedAt: now } : { iteration: job.iteration + 1, startedAt: now } });
-  draft.lookAgain(draft.context.nextRun(schedule, now) ?? Number.POSITIVE_INFINITY);
+  draft.scheduleReplan(draft.context.nextRun(schedule, now) ?? Number.POSITIVE_INFINITY);
 }

@@ -1,14 +1,20 @@
 import type { TaskRow } from "../../model/index.ts";
 
-/** The place in which tasks follow each other: the number of a replica, or the node of a global service. */
+/** Identifies a slot: the replica number, or the node ID for a global service. */
 export type SlotKey = number | string;
-/** Its tasks, the newest first. */
+/** The tasks in a slot, newest first. */
 export type Slot = readonly TaskRow[];
 
-/** The stored tasks of one service by slot, kept between plans so that a plan need not look at each of them. */
+/**
+ * The stored tasks of one service by slot, cached between plans so that a plan need not scan them
+ * all.
+ */
 export class ServiceTasks {
   readonly #slots = new Map<SlotKey, Slot>();
-  /** Slots that the next plan has to look at. A plan takes out those that need nothing until their task, its node or the service changes. */
+  /**
+   * Slots that the next plan must examine. A plan removes the slots that need no work until their
+   * task, node or service changes.
+   */
   readonly dirty = new Set<SlotKey>();
 
   get slots(): ReadonlyMap<SlotKey, Slot> {
@@ -16,14 +22,14 @@ export class ServiceTasks {
   }
 
   put(task: TaskRow): void {
-    const key = slotOf(task);
+    const key = getSlotKey(task);
     const others = this.#others(key, task);
     this.#slots.set(key, others.length === 0 ? [task] : [task, ...others].sort(newestFirst));
     this.dirty.add(key);
   }
 
   delete(task: TaskRow): void {
-    const key = slotOf(task);
+    const key = getSlotKey(task);
     const others = this.#others(key, task);
     if (others.length > 0) {
       this.#slots.set(key, others);
@@ -35,14 +41,14 @@ export class ServiceTasks {
   }
 
   markDirty(task: TaskRow): void {
-    if (this.#slots.has(slotOf(task))) this.dirty.add(slotOf(task));
+    if (this.#slots.has(getSlotKey(task))) this.dirty.add(getSlotKey(task));
   }
 
   markAllDirty(): void {
     for (const key of this.#slots.keys()) this.dirty.add(key);
   }
 
-  /** The tasks of the dirty slots, which are clean afterwards. */
+  /** Returns the tasks of the dirty slots and marks those slots clean. */
   takeDirty(): readonly TaskRow[] {
     const tasks = [...this.dirty].flatMap((key) => this.#slots.get(key) ?? []);
     this.dirty.clear();
@@ -61,11 +67,11 @@ export function groupBySlot(tasks: readonly TaskRow[]): ReadonlyMap<SlotKey, Slo
   return grouped.slots;
 }
 
-export function slotOf({ slot, nodeId }: Pick<TaskRow, "slot" | "nodeId">): SlotKey {
+export function getSlotKey({ slot, nodeId }: Pick<TaskRow, "slot" | "nodeId">): SlotKey {
   return slot === 0 ? nodeId : slot;
 }
 
-/** A slot gets one task in a batch at most. */
+/** Orders tasks by creation. Each batch adds at most one task to a slot. */
 function newestFirst(a: TaskRow, b: TaskRow): number {
   return b.createIndex - a.createIndex || b.createdAt - a.createdAt || (a.id < b.id ? 1 : -1);
 }

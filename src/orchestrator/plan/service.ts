@@ -8,11 +8,11 @@ import { planRebalancing } from "./rebalance.ts";
 import { planReplicas } from "./replicated.ts";
 import { planRestarts } from "./restart.ts";
 import { planSchedule } from "./schedule.ts";
-import { planSuccession } from "./succession.ts";
+import { planHandover } from "./handover.ts";
 import { planUpdate } from "./update.ts";
 import { recordBindings } from "./volumes.ts";
 
-/** Brings the tasks of one service to what its specification asks for, as far as that can be done now. */
+/** Reconciles one service's tasks with its spec, as far as is currently possible. */
 export function planService(draft: Draft): void {
   const { Mode } = draft.service.spec;
   const isJob = Mode.ReplicatedJob !== undefined || Mode.GlobalJob !== undefined;
@@ -28,7 +28,7 @@ export function planService(draft: Draft): void {
     planRebalancing(draft);
   }
   placeTasks(draft);
-  planSuccession(draft);
+  planHandover(draft);
   // The write of a binding can conflict, so the tasks that prove it are kept until it is stored.
   if (!hasNewBindings) reapTasks(draft);
 }

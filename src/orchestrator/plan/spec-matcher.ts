@@ -1,16 +1,19 @@
 import type { ServiceRow, TaskRow } from "../../model/index.ts";
-import { constraintTest, type NodeTest } from "./constraint-match.ts";
+import { compileConstraints, type NodeTest } from "./constraint-match.ts";
 import { hasStarted } from "./liveness.ts";
 import type { NodeLoads } from "./node-loads.ts";
 import { haveSameCredentials, haveSamePlacement, haveSameTaskPorts, haveSameWorkload } from "./spec-changes.ts";
 
 type Verdict = "current" | "outdated" | NodeTest;
 
-/** Tells which tasks are what a service asks for now. Its name, labels, mode and how it is updated change no task. */
+/**
+ * Determines which tasks match a service's current spec. Changes to the name, labels, mode or
+ * update config do not outdate tasks.
+ */
 export class SpecMatcher {
   readonly #service: ServiceRow;
   readonly #nodeLoads: NodeLoads;
-  /** All tasks of one number were made of the same specification. */
+  /** Cached by spec index, since tasks with the same index have the same spec. */
   readonly #verdicts = new Map<number, Verdict>();
 
   constructor(service: ServiceRow, nodeLoads: NodeLoads) {
@@ -28,7 +31,7 @@ export class SpecMatcher {
       this.#verdicts.set(task.specIndex, verdict);
     }
     if (typeof verdict === "string") return verdict === "current";
-    // Only where it may run has changed: it stays where it still fits.
+    // Only the placement changed, so the task is current if its node still qualifies.
     const node = this.#nodeLoads.host(task.nodeId)?.node;
     return node !== undefined && verdict(node);
   }
@@ -36,6 +39,6 @@ export class SpecMatcher {
   #compare({ spec, ports }: TaskRow): Verdict {
     const template = this.#service.spec.TaskTemplate;
     if (!haveSameWorkload(spec, template) || !haveSameTaskPorts(ports, this.#service.endpoint.ports)) return "outdated";
-    return haveSamePlacement(spec, template) ? "current" : constraintTest(template.Placement?.Constraints);
+    return haveSamePlacement(spec, template) ? "current" : compileConstraints(template.Placement?.Constraints);
   }
 }

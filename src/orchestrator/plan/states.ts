@@ -2,7 +2,7 @@ import { TASK_STATES, type TaskRow, type TaskState } from "../../model/index.ts"
 
 const RANK: ReadonlyMap<TaskState, number> = new Map(TASK_STATES.map((state, at) => [state, at]));
 
-/** Place of a state in the order in which a task passes through them. */
+/** Returns the position of a state in the task lifecycle. */
 export function rank(state: TaskState): number {
   return RANK.get(state) ?? 0;
 }
@@ -11,12 +11,12 @@ const STARTING = rank("starting");
 const RUNNING = rank("running");
 const COMPLETE = rank("complete");
 
-/** Whether the task is to run: not told to stop. */
+/** Returns whether the task should run, that is, it has not been told to stop. */
 export function isWanted(task: Pick<TaskRow, "desiredState">): boolean {
   return rank(task.desiredState) <= COMPLETE;
 }
 
-/** Whether it is over: nothing of it runs any more, and nothing will. */
+/** Returns whether the task is in a terminal state. */
 export function hasEnded({ status }: Pick<TaskRow, "status">): boolean {
   return rank(status.state) > RUNNING;
 }
@@ -30,7 +30,7 @@ export function isRunning({ status }: Pick<TaskRow, "status">): boolean {
   return status.state === "running";
 }
 
-/** Specifications have nanoseconds. */
+/** Converts a spec duration from nanoseconds to milliseconds. */
 export function nanosToMs(nanos: number): number {
   return nanos / 1e6;
 }

@@ -2,41 +2,41 @@ import { DurationError, parseDuration } from "../../lib/util/duration.ts";
 import type { ServiceRow, UpdateConfig } from "../../model/index.ts";
 import type { Draft } from "./draft.ts";
 import { CANARY_LABEL, UPDATE_DEADLINE_LABEL } from "./labels.ts";
-import { defaultUpdateDeadlineMs } from "./limits.ts";
+import { DEFAULT_UPDATE_DEADLINE_MS } from "./limits.ts";
 import { addTask } from "./new-task.ts";
-import { revertService, statusAt } from "./revisions.ts";
+import { revertService, createUpdateStatus } from "./revisions.ts";
 import type { Slot } from "./service-tasks.ts";
 import { isRunning, isWanted, nanosToMs } from "./states.ts";
-import { updateProgress } from "./update-progress.ts";
+import { computeUpdateProgress } from "./update-progress.ts";
 
-/** As Swarm has it when a service does not say. */
+/** Swarm's default update config. */
 const DEFAULT_CONFIG: UpdateConfig = { Parallelism: 1, MaxFailureRatio: 0, Order: "stop-first" };
 
-/** Replaces tasks that are not what the service asks for (any more), some at a time. Stops, or turns back, when new ones fail. */
+/** Performs a rolling update of outdated tasks. Pauses or rolls back if new tasks fail. */
 export function planUpdate(draft: Draft): void {
   const { service, context } = draft;
   const { state, startedAt = context.now } = service.updateStatus ?? {};
   if (state === "paused" || state === "rollback_paused") return dropUnfinished(draft);
-  const goesOn = state === "updating" || state === "rollback_started";
+  const isInProgress = state === "updating" || state === "rollback_started";
   const config = (state === "rollback_started" ? service.spec.RollbackConfig : service.spec.UpdateConfig) ?? DEFAULT_CONFIG;
-  const slots = !goesOn && draft.areSettledCurrent ? draft.openSlots() : draft.slots();
-  const found = updateProgress(draft, { startedAt: goesOn ? startedAt : context.now, config, deadlineMs: deadlineOf(service) }, slots);
-  if (!goesOn) {
-    if (found.outdated.length === 0) return;
-    draft.changeService({ updateStatus: statusAt("updating", "update in progress", context.now) });
+  const slots = !isInProgress && draft.areSettledCurrent ? draft.openSlots() : draft.slots();
+  const progress = computeUpdateProgress(draft, { startedAt: isInProgress ? startedAt : context.now, config, deadlineMs: getUpdateDeadlineMs(service) }, slots);
+  if (!isInProgress) {
+    if (progress.outdated.length === 0) return;
+    draft.changeService({ updateStatus: createUpdateStatus("updating", "update in progress", context.now) });
   }
-  const total = found.outdated.length + found.renewed;
-  const [failed] = found.failed;
-  if (failed !== undefined && found.failed.length / total > config.MaxFailureRatio && config.FailureAction !== "continue") return giveUp(draft, config, failed);
-  const canaries = canariesOf(draft.service, total);
+  const total = progress.outdated.length + progress.renewed;
+  const [failed] = progress.failed;
+  if (failed !== undefined && progress.failed.length / total > config.MaxFailureRatio && config.FailureAction !== "continue") return handleUpdateFailure(draft, config, failed);
+  const canaries = getCanaryLimit(draft.service, total);
   const workers = config.Parallelism === 0 ? Number.POSITIVE_INFINITY : config.Parallelism;
-  const next = found.outdated.slice(0, Math.max(0, Math.min(workers - found.busy, canaries - found.renewed)));
+  const next = progress.outdated.slice(0, Math.max(0, Math.min(workers - progress.busy, canaries - progress.renewed)));
   for (const slot of next) replace(draft, slot, config);
-  if (next.length > 0 || found.busy > 0) return;
-  if (found.watchUntil > context.now) draft.lookAgain(found.watchUntil);
-  else if (found.outdated.length === 0) complete(draft);
-  else if (found.renewed >= canaries)
-    pause(draft, `${found.renewed} of ${total} tasks are updated as canaries: promote the service to update the others`, true);
+  if (next.length > 0 || progress.busy > 0) return;
+  if (progress.watchUntil > context.now) draft.scheduleReplan(progress.watchUntil);
+  else if (progress.outdated.length === 0) complete(draft);
+  else if (progress.renewed >= canaries)
+    pause(draft, `${progress.renewed} of ${total} tasks are updated as canaries: promote the service to update the others`, true);
 }
 
 function replace(draft: Draft, slot: Slot, { Order }: UpdateConfig): void {
@@ -49,24 +49,27 @@ function replace(draft: Draft, slot: Slot, { Order }: UpdateConfig): void {
   addTask(draft, { slot: last.slot, nodeId: last.slot === 0 ? last.nodeId : "", desiredState: Order === "start-first" ? "running" : "ready", by, message });
 }
 
-/** What a paused update has begun and not ended is taken back where the task before still works. */
+/**
+ * Cancels the unfinished replacements of a paused update in slots where the old task is still
+ * running.
+ */
 function dropUnfinished(draft: Draft): void {
   for (const [, slot] of draft.slots()) {
     const [newest, ...older] = slot.filter(isWanted);
     if (newest === undefined || isRunning(newest) || (newest.reason?.by !== "update" && newest.reason?.by !== "rollback" && newest.reason?.by !== "restart"))
       continue;
-    if (older.some((task) => isRunning(task) && draft.standing(task).kind === "good")) draft.stop(newest, { by: "update", message: "the update is paused" });
+    if (older.some((task) => isRunning(task) && draft.getFitness(task).kind === "good")) draft.stop(newest, { by: "update", message: "the update is paused" });
   }
 }
 
-function giveUp(draft: Draft, { FailureAction }: UpdateConfig, taskId: string): void {
+function handleUpdateFailure(draft: Draft, { FailureAction }: UpdateConfig, taskId: string): void {
   const { service, context } = draft;
   const rollingBack = service.updateStatus?.state === "rollback_started";
   const cause = `due to failure or early termination of task ${taskId}`;
-  const back = FailureAction === "rollback" && !rollingBack ? revertService(service, context.now, `update rolled back ${cause}`) : undefined;
-  if (back === undefined) return pause(draft, `${rollingBack ? "rollback" : "update"} paused ${cause}`);
-  draft.changeService(back);
-  draft.lookAgain(context.now);
+  const reverted = FailureAction === "rollback" && !rollingBack ? revertService(service, context.now, `update rolled back ${cause}`) : undefined;
+  if (reverted === undefined) return pause(draft, `${rollingBack ? "rollback" : "update"} paused ${cause}`);
+  draft.changeService(reverted);
+  draft.scheduleReplan(context.now);
 }
 
 function pause(draft: Draft, message: string, awaitsPromotion = false): void {
@@ -91,21 +94,21 @@ function complete(draft: Draft): void {
   draft.changeService({ updateStatus: { ...updateStatus, state, message, completedAt: draft.context.now } });
 }
 
-/** How many tasks may be renewed before somebody has looked at them. */
-function canariesOf({ spec, specIndex, promotedIndex, updateStatus }: ServiceRow, total: number): number {
+/** Returns how many tasks may be updated before the update must be promoted. */
+function getCanaryLimit({ spec, specIndex, promotedIndex, updateStatus }: ServiceRow, total: number): number {
   const canaries = Number(spec.Labels[CANARY_LABEL] ?? 0);
   const applies = canaries > 0 && canaries < total && promotedIndex !== specIndex && updateStatus?.state !== "rollback_started";
   return applies ? Math.floor(canaries) : Number.POSITIVE_INFINITY;
 }
 
-function deadlineOf({ spec }: ServiceRow): number {
+function getUpdateDeadlineMs({ spec }: ServiceRow): number {
   const text = spec.Labels[UPDATE_DEADLINE_LABEL];
-  if (text === undefined) return defaultUpdateDeadlineMs;
+  if (text === undefined) return DEFAULT_UPDATE_DEADLINE_MS;
   try {
     return nanosToMs(Number(parseDuration(text)));
   } catch (error) {
-    // The API refuses it; one that came in otherwise is as good as none.
-    if (error instanceof DurationError) return defaultUpdateDeadlineMs;
+    // The API rejects invalid durations. If one was stored anyway, use the default.
+    if (error instanceof DurationError) return DEFAULT_UPDATE_DEADLINE_MS;
     throw error;
   }
 }

@@ -1,6 +1,6 @@
 import type { Mount, NodeRow, ServiceRow, TaskRow, TaskSpec, VolumeBinding } from "../../model/index.ts";
 import type { Draft } from "./draft.ts";
-import { VOLUMES_LABEL, wordIn } from "./labels.ts";
+import { VOLUMES_LABEL, getNormalizedLabel } from "./labels.ts";
 import { hasStarted, mayRunUntil } from "./liveness.ts";
 import type { Host, NodeLoads } from "./node-loads.ts";
 import type { Slot } from "./service-tasks.ts";
@@ -31,7 +31,7 @@ function isLocalVolume({ Type, Source = "", VolumeOptions }: Mount): boolean {
 export function needsSlotData(service: Pick<ServiceRow, "spec">, task: Pick<TaskRow, "slot" | "spec">): boolean {
   // The slot of a global task is its node.
   if (task.slot === 0 || task.spec.ContainerSpec?.Mounts === undefined) return false;
-  return wordIn(service.spec, VOLUMES_LABEL) !== "cache" && listLocalVolumes(task.spec).length > 0;
+  return getNormalizedLabel(service.spec, VOLUMES_LABEL) !== "cache" && listLocalVolumes(task.spec).length > 0;
 }
 
 /** Reports whether the tasks that a service creates now are bound to nodes. */
@@ -77,7 +77,7 @@ export function findDataNode(
 }
 
 /** Returns the node to which a task of the draft is restricted, if any. */
-export function dataNodeOf(draft: Draft, task: TaskRow): DataNode | undefined {
+export function getTaskDataNode(draft: Draft, task: TaskRow): DataNode | undefined {
   if (!needsSlotData(draft.service, task)) return undefined;
   return findDataNode(draft.service, task.slot, draft.slot(task.slot), { findNode: draft.findNode, now: draft.context.now });
 }

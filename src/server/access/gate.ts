@@ -3,37 +3,42 @@ import type { Authorizer } from "../../model/acl/index.ts";
 import type { MethodName, RequestOf, ResponseOf } from "../../model/index.ts";
 import type { StateStore } from "../state/index.ts";
 
-/** Whoever asks: what the token may do, and the state that some rules look at. */
+/**
+ * The authorization context of a request: the token's permissions and the state that some checks
+ * need.
+ */
 export interface Requester {
   readonly may: Authorizer;
-  /** For a prepared query that runs with a token of its own. */
+  /** Resolves the token stored in a prepared query. */
   readonly tokens: { authorizer(secret: string): Authorizer };
   readonly state: StateStore;
   /** `acl.enable_key_list_policy`. */
   readonly needsKeyList: boolean;
 }
 
-/** What access control has to say of one method. */
-export interface Gate<M extends MethodName> {
-  /** Throws `permission-denied`. Missing: everybody may ask. */
+/** The ACL checks for one RPC method. */
+export interface AclGate<M extends MethodName> {
+  /** Authorizes the request and throws `permission-denied`. If omitted, any caller is allowed. */
   readonly enter?: (requester: Requester, request: RequestOf<M>) => void;
-  /** What of the answer the requester may see. Missing: all of it. */
-  readonly show?: (requester: Requester, response: ValueIn<ResponseOf<M>>, request: RequestOf<M>) => ValueIn<ResponseOf<M>>;
+  /**
+   * Filters the response by the requester's permissions. If omitted, the response is not filtered.
+   */
+  readonly show?: (requester: Requester, response: ResponseValue<ResponseOf<M>>, request: RequestOf<M>) => ResponseValue<ResponseOf<M>>;
 }
 
-/** Of a read its value, of others the answer as a whole. */
-export type ValueIn<Response> = Response extends { readonly value: infer V; readonly meta: unknown } ? V : Response;
+/** The value of a read response, or the entire response for other methods. */
+export type ResponseValue<Response> = Response extends { readonly value: infer V; readonly meta: unknown } ? V : Response;
 
-/** Consul's text: clients look for it. */
+/** Throws `permission-denied` with Consul's message, which clients match on. */
 export function deny(): never {
   throw new KvorumError("permission-denied", "Permission denied");
 }
 
-export function need(allowed: boolean): void {
+export function requirePermission(allowed: boolean): void {
   if (!allowed) deny();
 }
 
-/** For a secret that nobody has; the text is Consul's. */
-export function unknownToken(): KvorumError {
+/** Returns the error for an unknown token secret. The message matches Consul's. */
+export function unknownTokenError(): KvorumError {
   return new KvorumError("permission-denied", "ACL not found");
 }

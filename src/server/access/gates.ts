@@ -1,100 +1,100 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { type EngineRequest, LOGS_EVENT, type MethodName, type PreparedQuery, REMOTE_EXEC_EVENT, USER_EVENT_PREFIX } from "../../model/index.ts";
-import { deny, type Gate, need, type Requester } from "./gate.ts";
+import { deny, type AclGate, requirePermission, type Requester } from "./gate.ts";
 import { checkDeregistration, checkRegistration } from "./registrations.ts";
-import { checkKvWrite, visibleResults } from "./transactions.ts";
+import { checkKvWrite, filterTxnResults } from "./transactions.ts";
 import {
-  seesNode,
-  seesService,
-  visible,
-  visibleAcl,
-  visibleChecks,
-  visibleDump,
-  visibleExecution,
-  visibleInstances,
-  visibleNodeServices,
-  visibleNodes,
-  visibleQuery,
-  visibleSwarm,
+  canReadNode,
+  canReadService,
+  filterVisible,
+  redactTokenSecrets,
+  filterReadableChecks,
+  filterNodeDump,
+  filterQueryResults,
+  filterReadableInstances,
+  filterNodeServices,
+  filterReadableNodes,
+  filterPreparedQuery,
+  redactJoinTokens,
 } from "./visible.ts";
 
 const OPEN = {};
-const operatorRead = { enter: ({ may }: Requester) => need(may.allowsWhole("operator", "read")) };
-const operatorWrite = { enter: ({ may }: Requester) => need(may.allowsWhole("operator", "write")) };
-const aclWrite = { enter: ({ may }: Requester) => need(may.allowsWhole("acl", "write")) };
+const operatorRead = { enter: ({ may }: Requester) => requirePermission(may.allowsGlobal("operator", "read")) };
+const operatorWrite = { enter: ({ may }: Requester) => requirePermission(may.allowsGlobal("operator", "write")) };
+const aclWrite = { enter: ({ may }: Requester) => requirePermission(may.allowsGlobal("acl", "write")) };
 const sessionById = { enter: (requester: Requester, { id }: { readonly id: string }) => checkSession(requester, id) };
 const listsKeys = {
-  enter: ({ may, needsKeyList }: Requester, { prefix }: { readonly prefix: string }) => need(!needsKeyList || may.allows("key", prefix, "list")),
+  enter: ({ may, needsKeyList }: Requester, { prefix }: { readonly prefix: string }) => requirePermission(!needsKeyList || may.allows("key", prefix, "list")),
 };
 
 /**
- * What each method asks of a token, and what of its answer the token may see. Consul docs, ACL rules. The type wants an entry for every method: a new one that is
- * left out does not compile. Methods that a server answers before it knows anybody (`Status`) are open, as in Consul.
+ * The ACL checks and response filter of each RPC method. The type requires an entry for every
+ * method, so omitting one is a compile error. `Status` methods need no token, as in Consul.
  */
-export const GATES: { readonly [M in MethodName]: Gate<M> } = {
+export const ACL_GATES: { readonly [M in MethodName]: AclGate<M> } = {
   "KV.Apply": { enter: (requester, { write }) => checkKvWrite(requester, write) },
-  "KV.Get": { enter: ({ may }, { key }) => need(may.allows("key", key, "read")) },
-  "KV.List": { ...listsKeys, show: ({ may }, entries) => visible(entries, ({ key }) => may.allows("key", key, "read")) },
-  "KV.Keys": { ...listsKeys, show: ({ may }, keys) => visible(keys, (key) => may.allows("key", key, "read")) },
-  "Session.Create": { enter: ({ may }, { session }) => need(may.allows("session", session.node, "write")) },
+  "KV.Get": { enter: ({ may }, { key }) => requirePermission(may.allows("key", key, "read")) },
+  "KV.List": { ...listsKeys, show: ({ may }, entries) => filterVisible(entries, ({ key }) => may.allows("key", key, "read")) },
+  "KV.Keys": { ...listsKeys, show: ({ may }, keys) => filterVisible(keys, (key) => may.allows("key", key, "read")) },
+  "Session.Create": { enter: ({ may }, { session }) => requirePermission(may.allows("session", session.node, "write")) },
   "Session.Destroy": sessionById,
   "Session.Renew": sessionById,
   "Session.Get": { show: ({ may }, session) => (session !== undefined && may.allows("session", session.node, "read") ? session : undefined) },
-  "Session.List": { show: ({ may }, sessions) => visible(sessions, ({ node }) => may.allows("session", node, "read")) },
-  "Session.Node": { show: ({ may }, sessions) => visible(sessions, ({ node }) => may.allows("session", node, "read")) },
-  "Txn.Apply": { show: visibleResults },
-  "Txn.Read": { show: visibleResults },
+  "Session.List": { show: ({ may }, sessions) => filterVisible(sessions, ({ node }) => may.allows("session", node, "read")) },
+  "Session.Node": { show: ({ may }, sessions) => filterVisible(sessions, ({ node }) => may.allows("session", node, "read")) },
+  "Txn.Apply": { show: filterTxnResults },
+  "Txn.Read": { show: filterTxnResults },
   "Catalog.Register": { enter: (requester, { registration }) => checkRegistration(requester, registration) },
   "Catalog.Deregister": { enter: checkDeregistration },
   "Catalog.Datacenters": OPEN,
-  "Catalog.Nodes": { show: visibleNodes },
-  "Catalog.Services": { show: (requester, services) => Object.fromEntries(Object.entries(services).filter(([name]) => seesService(requester, name))) },
-  "Catalog.ServiceNodes": { show: visibleInstances },
-  "Catalog.NodeServices": { show: (requester, found) => (found === undefined ? undefined : visibleNodeServices(requester, found)) },
-  "Health.Node": { show: visibleChecks },
-  "Health.Checks": { show: visibleChecks },
-  "Health.State": { show: visibleChecks },
-  "Health.ServiceNodes": { show: visibleInstances },
-  "Health.Instances": { show: (requester, page) => ({ ...page, instances: visibleInstances(requester, page.instances) }) },
-  "Internal.Nodes": { show: (requester, nodes) => nodes.map((node) => visibleDump(requester, node)).filter((node) => node !== undefined) },
-  "Internal.Node": { show: (requester, node) => (node === undefined ? undefined : visibleDump(requester, node)) },
-  "Internal.Services": { show: visibleInstances },
-  "Coordinate.Update": { enter: ({ may }, { update }) => need(may.allows("node", update.node, "write")) },
-  "Coordinate.ListNodes": { show: (requester, coordinates) => visible(coordinates, ({ node }) => seesNode(requester, node)) },
-  "Coordinate.Node": { enter: (requester, { node }) => need(seesNode(requester, node)) },
+  "Catalog.Nodes": { show: filterReadableNodes },
+  "Catalog.Services": { show: (requester, services) => Object.fromEntries(Object.entries(services).filter(([name]) => canReadService(requester, name))) },
+  "Catalog.ServiceNodes": { show: filterReadableInstances },
+  "Catalog.NodeServices": { show: (requester, found) => (found === undefined ? undefined : filterNodeServices(requester, found)) },
+  "Health.Node": { show: filterReadableChecks },
+  "Health.Checks": { show: filterReadableChecks },
+  "Health.State": { show: filterReadableChecks },
+  "Health.ServiceNodes": { show: filterReadableInstances },
+  "Health.Instances": { show: (requester, page) => ({ ...page, instances: filterReadableInstances(requester, page.instances) }) },
+  "Internal.Nodes": { show: (requester, nodes) => nodes.map((node) => filterNodeDump(requester, node)).filter((node) => node !== undefined) },
+  "Internal.Node": { show: (requester, node) => (node === undefined ? undefined : filterNodeDump(requester, node)) },
+  "Internal.Services": { show: filterReadableInstances },
+  "Coordinate.Update": { enter: ({ may }, { update }) => requirePermission(may.allows("node", update.node, "write")) },
+  "Coordinate.ListNodes": { show: (requester, coordinates) => filterVisible(coordinates, ({ node }) => canReadNode(requester, node)) },
+  "Coordinate.Node": { enter: (requester, { node }) => requirePermission(canReadNode(requester, node)) },
   "Coordinate.Datacenters": OPEN,
   "Event.Fire": { enter: checkEvent },
-  "Operator.Keyring": { enter: ({ may }, { operation }) => checkKeyring(may.allowsWhole("keyring", operation === "list" ? "read" : "write"), operation) },
+  "Operator.Keyring": { enter: ({ may }, { operation }) => checkKeyring(may.allowsGlobal("keyring", operation === "list" ? "read" : "write"), operation) },
   "Query.Create": { enter: (requester, { query }) => checkQuery(requester, query) },
   "Query.Update": { enter: (requester, { query }) => checkQuery(requester, query, query.id) },
   "Query.Delete": { enter: (requester, { id }) => checkQuery(requester, undefined, id) },
-  "Query.Get": { show: (requester, query) => visibleQuery(requester, query) ?? deny() },
-  "Query.List": { show: (requester, queries) => queries.map((query) => visibleQuery(requester, query)).filter((query) => query !== undefined) },
+  "Query.Get": { show: (requester, query) => filterPreparedQuery(requester, query) ?? deny() },
+  "Query.List": { show: (requester, queries) => queries.map((query) => filterPreparedQuery(requester, query)).filter((query) => query !== undefined) },
   "Query.Resolve": {
     show: (requester, found, { explain }) =>
-      explain === true ? { query: visibleQuery(requester, found.query) ?? deny(), instances: [] } : visibleExecution(requester, found),
+      explain === true ? { query: filterPreparedQuery(requester, found.query) ?? deny(), instances: [] } : filterQueryResults(requester, found),
   },
-  "Query.Instances": { show: (requester, found) => ({ ...found, instances: visibleInstances(requester, found.instances) }) },
-  "Query.Execute": OPEN, // made of the two before
-  "Acl.Read": { enter: ({ may }) => need(may.allowsWhole("acl", "read")), show: visibleAcl },
-  "Acl.Self": OPEN, // who knows a secret may see what it is good for
+  "Query.Instances": { show: (requester, found) => ({ ...found, instances: filterReadableInstances(requester, found.instances) }) },
+  "Query.Execute": OPEN, // authorized by the two methods above
+  "Acl.Read": { enter: ({ may }) => requirePermission(may.allowsGlobal("acl", "read")), show: redactTokenSecrets },
+  "Acl.Self": OPEN, // a caller may read its own token
   "Acl.Resolve": OPEN,
   "Acl.Write": aclWrite,
   "Acl.Delete": aclWrite,
   "Acl.Replication": OPEN, // as in Consul
-  "Acl.Bootstrap": OPEN, // there is nobody yet who could be asked
-  "Acl.Introduce": OPEN, // by a signed token
+  "Acl.Bootstrap": OPEN, // no token exists yet
+  "Acl.Introduce": OPEN, // authenticated by a signed token
   "Acl.Login": OPEN,
   "Acl.Logout": OPEN,
   "Swarm.Request": {
     // The orchestrator checks the `host` rule once it has resolved the objects to write.
-    enter: ({ may }, { request }) => need(may.allowsWhole("operator", readsSwarm(request) ? "read" : "write")),
-    show: visibleSwarm,
+    enter: ({ may }, { request }) => requirePermission(may.allowsGlobal("operator", isSwarmRead(request) ? "read" : "write")),
+    show: redactJoinTokens,
   },
   "Swarm.Report": { enter: (requester, { report }) => checkSwarmNode(requester, report.nodeId, "write") },
-  "Swarm.Admit": OPEN, // by the secret of the join token
+  "Swarm.Admit": OPEN, // authenticated by the join token
   "Swarm.JoinVersion": { enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write") },
-  "Swarm.Authorities": OPEN, // TLS shows them to everybody
+  "Swarm.Authorities": OPEN, // already public in the TLS handshake
   "Swarm.Restricted": OPEN,
   "Swarm.RenewToken": { enter: checkTokenRenewal },
   "Swarm.Assignments": { enter: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write") },
@@ -113,7 +113,7 @@ export const GATES: { readonly [M in MethodName]: Gate<M> } = {
   "Status.Peers": OPEN,
   "Status.Pledge": OPEN,
   "Status.Server": OPEN,
-  "Journal.Read": OPEN, // shows of each event what may be read
+  "Journal.Read": OPEN, // filters each event by read access
   "Operator.RaftServers": operatorRead,
   "Operator.RaftTrace": operatorRead,
   "Operator.RaftConfiguration": operatorRead,
@@ -125,55 +125,66 @@ export const GATES: { readonly [M in MethodName]: Gate<M> } = {
   "Operator.AutopilotHealth": operatorRead,
 };
 
-/** Who owns the session decides; one that is not there is for the method itself to say. */
+/** Requires write access to the session's node. The handler deals with unknown sessions. */
 function checkSession({ may, state }: Requester, id: string): void {
   const session = state.sessions.get(id).value;
-  if (session !== undefined) need(may.allows("session", session.node, "write"));
+  if (session !== undefined) requirePermission(may.allows("session", session.node, "write"));
 }
 
 function checkEvent({ may }: Requester, { name }: { readonly name: string }): void {
-  if (name === LOGS_EVENT) return need(may.allowsWhole("operator", "read"));
+  if (name === LOGS_EVENT) return requirePermission(may.allowsGlobal("operator", "read"));
   const event = name.replace(USER_EVENT_PREFIX, "");
-  need(may.allows("event", event, "write"));
-  if (event === REMOTE_EXEC_EVENT) need(may.allowsWhole("host", "write"));
+  requirePermission(may.allows("event", event, "write"));
+  if (event === REMOTE_EXEC_EVENT) requirePermission(may.allowsGlobal("host", "write"));
 }
 
 function checkKeyring(isAllowed: boolean, operation: string): void {
   if (!isAllowed) throw new KvorumError("internal", operation === "list" ? "Reading keyring denied by ACLs" : "Modifying keyring denied due to ACLs");
 }
 
-/** The name under which a query is found, as it is and as it shall be. One without a name or template needs no right but to know its id. */
+/**
+ * Requires write access to both the current and the new name of a query. For a query without a name
+ * or template, knowing its ID is sufficient.
+ */
 function checkQuery({ may, state }: Requester, query: Pick<PreparedQuery, "name" | "template"> | undefined, id = ""): void {
   const before = id === "" ? undefined : state.queries.get(id).value;
   for (const each of [query, before]) {
-    if (each !== undefined && (each.name !== "" || each.template.type !== "")) need(may.allows("query", each.name, "write"));
+    if (each !== undefined && (each.name !== "" || each.template.type !== "")) requirePermission(may.allows("query", each.name, "write"));
   }
 }
 
-/** An agent replaces the token that it got as this node; others have to be allowed to make tokens. */
+/** Lets an agent renew the token issued to its own node. Other callers need ACL write access. */
 function checkTokenRenewal({ may, state }: Requester, { nodeId }: { readonly nodeId: string }): void {
   const token = state.acl.get("aclTokens", may.accessorId).value;
-  need(token?.swarmNode === nodeId || may.allowsWhole("acl", "write"));
+  requirePermission(token?.swarmNode === nodeId || may.allowsGlobal("acl", "write"));
 }
 
-/** The key that unlocks managers is for those who may change the swarm. */
-function readsSwarm({ method, path }: EngineRequest): boolean {
+/**
+ * Returns true if the request needs only read access. Reading the unlock key requires write access.
+ */
+function isSwarmRead({ method, path }: EngineRequest): boolean {
   return (method === "GET" || method === "HEAD") && path !== "/swarm/unlockkey";
 }
 
-/** The node that runs the task decides, whichever node the request names. */
+/** Authorizes against the node that runs the task, regardless of the node named in the request. */
 function checkTaskOwner(requester: Requester, { nodeId, taskId }: { readonly nodeId: string; readonly taskId: string }): void {
   checkKnownNode(requester, { nodeId: requester.state.swarm.view().tasks.get(taskId)?.nodeId ?? nodeId });
 }
 
-/** For methods that work without looking the node up: an invented ID must not open them. */
+/**
+ * Requires write access to the node, or operator write access if the node is unknown. For methods
+ * that do not look up the node, where a made-up ID must not bypass the check.
+ */
 function checkKnownNode({ may, state }: Requester, { nodeId }: { readonly nodeId: string }): void {
   const name = state.swarm.view().nodes.get(nodeId)?.agentName;
-  need(name === undefined ? may.allowsWhole("operator", "write") : may.allows("node", name, "write"));
+  requirePermission(name === undefined ? may.allowsGlobal("operator", "write") : may.allows("node", name, "write"));
 }
 
-/** An agent of the swarm speaks for its own node. An unknown ID passes, so that a removed node learns of its removal. */
+/**
+ * Requires access to the agent's own node. An unknown ID passes, so that a removed node learns of
+ * its removal.
+ */
 function checkSwarmNode({ may, state }: Requester, nodeId: string, access: "read" | "write"): void {
   const name = state.swarm.view().nodes.get(nodeId)?.agentName;
-  if (name !== undefined) need(may.allows("node", name, access));
+  if (name !== undefined) requirePermission(may.allows("node", name, access));
 }

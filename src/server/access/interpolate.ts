@@ -1,10 +1,13 @@
-/** `${name}` stands for what is known of whoever logs in. `undefined` where a name is not known, or the text is broken. Consul docs, ACL binding rules. */
+/**
+ * Replaces `${name}` in a binding rule template with values from the login identity. Returns
+ * `undefined` if a name is unknown or the template is malformed.
+ */
 export function interpolate(template: string, values: Readonly<Record<string, string>>): string | undefined {
-  let isWhole = true;
+  let isComplete = true;
   const text = template.replace(/\$\{\s*([^}]*?)\s*\}/g, (_all, name: string) => {
     const value = Object.hasOwn(values, name) ? values[name] : undefined;
-    if (value === undefined) isWhole = false;
+    if (value === undefined) isComplete = false;
     return value ?? "";
   });
-  return isWhole && !text.includes("${") ? text : undefined;
+  return isComplete && !text.includes("${") ? text : undefined;
 }

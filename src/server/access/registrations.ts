@@ -1,40 +1,46 @@
 import type { CatalogNode, Registration, ServiceInstance } from "../../model/index.ts";
-import { need, type Requester } from "./gate.ts";
+import { requirePermission, type Requester } from "./gate.ts";
 
-/** What is registered at a node now; `undefined`: no such node. */
-function standing({ state }: Requester, node: string): { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined {
+/** Returns the node's current registration, or `undefined` if the node does not exist. */
+function getRegisteredNode({ state }: Requester, node: string): { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined {
   return state.catalog.nodeServices(node).value;
 }
 
 /**
- * A node may be named again as it stands without the right to write it, so that a service's owner can register it. Consul docs, ACL rules: catalog.
- * Throws `permission-denied`.
+ * Authorizes a catalog registration. Node write access is not required if the node is unchanged, so
+ * that a service's owner can register the service. Throws `permission-denied`.
  */
 export function checkRegistration(requester: Requester, { node, skipNodeUpdate, service, checks }: Registration): void {
   const { may } = requester;
-  const there = standing(requester, node.node);
-  const serviceOf = (id: string): string | undefined => there?.services.find((instance) => instance.id === id)?.service;
-  if (there === undefined || (!skipNodeUpdate && isOther(there.node, node))) need(may.allows("node", node.node, "write"));
-  const needService = (name: string, id: string): void => need(may.allows("service", name, "write") || isTaskHere(requester, node.node, { id, name }));
+  const existing = getRegisteredNode(requester, node.node);
+  const getServiceName = (id: string): string | undefined => existing?.services.find((instance) => instance.id === id)?.service;
+  if (existing === undefined || (!skipNodeUpdate && hasNodeChanged(existing.node, node))) requirePermission(may.allows("node", node.node, "write"));
+  const requireServiceWrite = (name: string, id: string): void => requirePermission(may.allows("service", name, "write") || canRegisterTask(requester, node.node, { id, name }));
   if (service !== undefined) {
-    needService(service.service, service.id);
-    const before = serviceOf(service.id === "" ? service.service : service.id);
-    if (before !== undefined) needService(before, service.id);
+    requireServiceWrite(service.service, service.id);
+    const before = getServiceName(service.id === "" ? service.service : service.id);
+    if (before !== undefined) requireServiceWrite(before, service.id);
   }
   for (const { serviceId } of checks) {
-    if (serviceId === "") need(may.allows("node", node.node, "write"));
-    else if (serviceId !== service?.id) needService(serviceOf(serviceId) ?? serviceId, serviceId);
+    if (serviceId === "") requirePermission(may.allows("node", node.node, "write"));
+    else if (serviceId !== service?.id) requireServiceWrite(getServiceName(serviceId) ?? serviceId, serviceId);
   }
 }
 
-/** Whoever may write a node may register the tasks that the orchestrator runs there, each under the name of its service. */
-function isTaskHere({ may, state }: Requester, node: string, { id, name }: { readonly id: string; readonly name: string }): boolean {
+/**
+ * Returns true if the instance is a task of the named service on this node and the caller has write
+ * access to the node.
+ */
+function canRegisterTask({ may, state }: Requester, node: string, { id, name }: { readonly id: string; readonly name: string }): boolean {
   const { tasks, nodes } = state.swarm.view();
   const task = tasks.get(id);
   return task?.serviceName === name && nodes.get(task.nodeId)?.agentName === node && may.allows("node", node, "write");
 }
 
-/** Who may write the node may take anything off it. Throws `permission-denied`. */
+/**
+ * Authorizes a deregistration. Node write access permits removing anything from the node. Throws
+ * `permission-denied`.
+ */
 export function checkDeregistration(
   requester: Requester,
   { node, serviceId, checkId }: { readonly node: string; readonly serviceId: string; readonly checkId: string },
@@ -43,12 +49,12 @@ export function checkDeregistration(
   if (may.allows("node", node, "write")) return;
   const check = checkId === "" ? undefined : state.health.node(node).value.find((each) => each.checkId === checkId);
   const owner = serviceId === "" ? (check?.serviceId ?? "") : serviceId;
-  const service = standing(requester, node)?.services.find(({ id }) => id === owner);
-  need(service !== undefined && may.allows("service", service.service, "write"));
+  const service = getRegisteredNode(requester, node)?.services.find(({ id }) => id === owner);
+  requirePermission(service !== undefined && may.allows("service", service.service, "write"));
 }
 
-function isOther(there: CatalogNode, given: Registration["node"]): boolean {
-  const texts = (node: Registration["node"]): string =>
+function hasNodeChanged(existing: CatalogNode, requested: Registration["node"]): boolean {
+  const serialize = (node: Registration["node"]): string =>
     JSON.stringify([node.id, node.address, Object.entries(node.taggedAddresses ?? {}).sort(), Object.entries(node.meta ?? {}).sort()]);
-  return texts(there) !== texts(given);
+  return serialize(existing) !== serialize(requested);
 }

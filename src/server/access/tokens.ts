@@ -1,41 +1,47 @@
-import { ALLOW_ALL, type Authorizer, authorizerFor } from "../../model/acl/index.ts";
+import { ALLOW_ALL, type Authorizer, createAuthorizerFromGrants } from "../../model/acl/index.ts";
 import { type AclTokenRow, ANONYMOUS_SECRET } from "../../model/index.ts";
 import type { StateStore } from "../state/index.ts";
-import { unknownToken } from "./gate.ts";
-import { grantsOf, NO_GRANTS } from "./grants.ts";
+import { unknownTokenError } from "./gate.ts";
+import { resolveTokenGrants, NO_GRANTS } from "./grants.ts";
 
-/** What the configuration says of access control. */
+/** The server's ACL configuration. */
 export interface AccessSettings {
   readonly enabled: boolean;
   readonly defaultPolicy: "allow" | "deny";
-  /** `acl.enable_key_list_policy`: listing keys needs a right of its own. */
+  /** `acl.enable_key_list_policy`: listing keys requires `list` access. */
   readonly needsKeyList: boolean;
-  /** `acl.enable_host_policy`: programs on the machines of agents need a rule of their own. */
+  /** `acl.enable_host_policy`: running programs on agent hosts requires a `host` rule. */
   readonly needsHost?: boolean;
   readonly datacenter: string;
-  /** `acl.tokens.master`: made by the leader where it is not there. */
+  /** `acl.tokens.master`: the leader creates this token if it does not exist. */
   readonly masterToken?: string | undefined;
-  /** The datacenter that policies, roles and global tokens are copied from and written in; missing: this one has its own. */
+  /**
+   * The primary datacenter, which owns policies, roles and global tokens. Undefined if this
+   * datacenter manages its own.
+   */
   readonly primary?: string | undefined;
-  /** What to show there. `acl.tokens.replication`. */
+  /** Returns the token for requests to the primary datacenter (`acl.tokens.replication`). */
   readonly replicationToken?: (() => string) | undefined;
-  /** The file that lets access control be bootstrapped once more, with the index it names. */
+  /** The bootstrap reset file. It permits another ACL bootstrap if it contains the reset index. */
   readonly reset?: { read(): Promise<number | undefined>; remove(): Promise<void> } | undefined;
 }
 
 export const NO_ACCESS_CONTROL: AccessSettings = { enabled: false, defaultPolicy: "allow", needsKeyList: false, datacenter: "" };
 
-interface Known {
+interface ResolvedToken {
   readonly token: AclTokenRow | undefined;
   readonly may: Authorizer;
 }
 
-/** What each token may do, from the state at hand. Kept until tokens, policies or roles change, so that a request costs one look-up. */
-export class Tokens {
+/**
+ * Resolves token secrets to authorizers from local state. Results are cached until tokens, policies
+ * or roles change.
+ */
+export class TokenResolver {
   readonly #state: Pick<StateStore, "acl" | "generation" | "lastIndex">;
   readonly #settings: AccessSettings;
   readonly #wall: () => number;
-  readonly #known = new Map<string, Known>();
+  readonly #cache = new Map<string, ResolvedToken>();
   #asOf = { generation: -1, lastIndex: -1, decisionIndex: -1 };
 
   constructor(options: {
@@ -48,42 +54,48 @@ export class Tokens {
     this.#wall = options.wall;
   }
 
-  /** Throws `permission-denied` with Consul's text for a secret that nobody knows, or one that has expired. */
+  /**
+   * Returns the token's authorizer. Throws `permission-denied` with Consul's message if the token
+   * is unknown or has expired.
+   */
   authorizer(secret: string): Authorizer {
     return this.#settings.enabled ? this.#resolve(secret).may : ALLOW_ALL;
   }
 
-  /** The row behind a secret; `undefined` for the anonymous one before the leader has made it. Throws as above. */
+  /**
+   * Returns the token for a secret, or `undefined` for the anonymous token until the leader has
+   * created it. Throws like `authorizer`.
+   */
   token(secret: string): AclTokenRow | undefined {
     return this.#resolve(secret).token;
   }
 
-  #resolve(secret: string): Known {
-    this.#dropOutdated();
-    const shown = secret === "" ? ANONYMOUS_SECRET : secret;
-    const known = this.#known.get(shown) ?? this.#look(shown);
-    const { token } = known;
-    if (token?.expiresAt !== undefined && token.expiresAt <= this.#wall()) throw unknownToken();
-    return known;
+  #resolve(secret: string): ResolvedToken {
+    this.#invalidateStaleCache();
+    const effectiveSecret = secret === "" ? ANONYMOUS_SECRET : secret;
+    const resolved = this.#cache.get(effectiveSecret) ?? this.#load(effectiveSecret);
+    const { token } = resolved;
+    if (token?.expiresAt !== undefined && token.expiresAt <= this.#wall()) throw unknownTokenError();
+    return resolved;
   }
 
   /** Runs for every request, so the tables are consulted only after a write. */
-  #dropOutdated(): void {
+  #invalidateStaleCache(): void {
     const { generation, lastIndex } = this.#state;
     const before = this.#asOf;
     if (generation === before.generation && lastIndex === before.lastIndex) return;
     const { decisionIndex } = this.#state.acl;
-    if (generation !== before.generation || decisionIndex !== before.decisionIndex) this.#known.clear();
+    if (generation !== before.generation || decisionIndex !== before.decisionIndex) this.#cache.clear();
     this.#asOf = { generation, lastIndex, decisionIndex };
   }
 
-  #look(secret: string): Known {
-    const token = this.#state.acl.named("aclTokens", secret).value;
-    if (token === undefined && secret !== ANONYMOUS_SECRET) throw unknownToken();
+  #load(secret: string): ResolvedToken {
+    const token = this.#state.acl.getByName("aclTokens", secret).value;
+    if (token === undefined && secret !== ANONYMOUS_SECRET) throw unknownTokenError();
     const { defaultPolicy, needsHost = false, datacenter } = this.#settings;
-    const grants = token === undefined ? NO_GRANTS : grantsOf(this.#state, token, datacenter);
-    const known = { token, may: authorizerFor(grants, defaultPolicy, { needsHost }) };
-    this.#known.set(secret, known);
-    return known;
+    const grants = token === undefined ? NO_GRANTS : resolveTokenGrants(this.#state, token, datacenter);
+    const resolved = { token, may: createAuthorizerFromGrants(grants, defaultPolicy, { needsHost }) };
+    this.#cache.set(secret, resolved);
+    return resolved;
   }
 }

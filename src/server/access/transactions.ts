@@ -1,20 +1,20 @@
 import { unreachable } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { CatalogVerb, Check, KvRead, KvWrite, ServiceInstance, TxnAnswer, TxnError, TxnOp, TxnResult } from "../../model/index.ts";
-import { need, type Requester } from "./gate.ts";
+import { requirePermission, type Requester } from "./gate.ts";
 import { checkDeregistration } from "./registrations.ts";
-import { seesNode, seesService, visible } from "./visible.ts";
+import { canReadNode, canReadService, filterVisible } from "./visible.ts";
 
-/** One write to a key. Throws `permission-denied`. */
+/** Authorizes one KV write. Throws `permission-denied`. */
 export function checkKvWrite({ may }: Requester, write: KvWrite): void {
-  need(write.verb === "delete-tree" ? may.allowsWriteUnder(write.prefix) : may.allows("key", write.key, "write"));
+  requirePermission(write.verb === "delete-tree" ? may.allowsWriteUnder(write.prefix) : may.allows("key", write.key, "write"));
 }
 
 /**
- * The operations that are refused, each with its place. What only reads is not refused but left out of the results; conditions on keys would tell of them
- * by their outcome, and are.
+ * Returns an error for each denied operation. Plain reads are filtered from the results instead of
+ * denied. KV conditions are denied, because their outcome would leak information about the key.
  */
-export function refusedOps(requester: Requester, ops: readonly TxnOp[]): readonly TxnError[] {
+export function findDeniedOps(requester: Requester, ops: readonly TxnOp[]): readonly TxnError[] {
   return ops.flatMap((op, opIndex) => {
     try {
       checkOp(requester, op);
@@ -26,9 +26,9 @@ export function refusedOps(requester: Requester, ops: readonly TxnOp[]): readonl
   });
 }
 
-export function visibleResults(requester: Requester, answer: TxnAnswer): TxnAnswer {
-  const results = visible(answer.results, (result) => seesResult(requester, result));
-  return results === answer.results ? answer : { ...answer, results };
+export function filterTxnResults(requester: Requester, response: TxnAnswer): TxnAnswer {
+  const results = filterVisible(response.results, (result) => canReadResult(requester, result));
+  return results === response.results ? response : { ...response, results };
 }
 
 function checkOp(requester: Requester, op: TxnOp): void {
@@ -37,7 +37,7 @@ function checkOp(requester: Requester, op: TxnOp): void {
     case "kv":
       return isKvRead(op.op) ? checkKvRead(requester, op.op) : checkKvWrite(requester, op.op);
     case "node":
-      return op.verb === "get" ? undefined : need(may.allows("node", op.node.node, "write"));
+      return op.verb === "get" ? undefined : requirePermission(may.allows("node", op.node.node, "write"));
     case "service":
       if (isDelete(op.verb)) return checkDeregistration(requester, { node: op.service.node, serviceId: op.service.id, checkId: "" });
       return op.verb === "get" ? undefined : checkServiceWrite(requester, op.service);
@@ -54,14 +54,14 @@ function checkOp(requester: Requester, op: TxnOp): void {
 /** Consul requires write access for `check-not-exists`, and read access for other conditions. */
 function checkKvRead({ may }: Requester, read: KvRead): void {
   if (read.verb === "get" || read.verb === "get-tree") return;
-  need(may.allows("key", read.key, read.verb === "check-not-exists" ? "write" : "read"));
+  requirePermission(may.allows("key", read.key, read.verb === "check-not-exists" ? "write" : "read"));
 }
 
 /** Requires write access to the new service and to the instance that it replaces. */
 function checkServiceWrite({ may, state }: Requester, instance: Pick<ServiceInstance, "node" | "id" | "service">): void {
   const instanceId = (instance.id || instance.service).toLowerCase();
   const replaced = state.catalog.nodeServices(instance.node).value?.services.find(({ id }) => id.toLowerCase() === instanceId);
-  for (const { service } of [instance, replaced ?? instance]) need(may.allows("service", service, "write"));
+  for (const { service } of [instance, replaced ?? instance]) requirePermission(may.allows("service", service, "write"));
 }
 
 /** Requires write access to the owner of the new check and of the check that it replaces. */
@@ -69,24 +69,24 @@ function checkCheckWrite(requester: Requester, check: Pick<Check, "node" | "chec
   const { may, state } = requester;
   const replaced = state.health.node(check.node).value.find(({ checkId }) => checkId.toLowerCase() === check.checkId.toLowerCase());
   for (const each of [check, replaced ?? check])
-    need(each.serviceId === "" ? may.allows("node", each.node, "write") : may.allows("service", serviceNameOf(requester, each), "write"));
+    requirePermission(each.serviceId === "" ? may.allows("node", each.node, "write") : may.allows("service", getCheckServiceName(requester, each), "write"));
 }
 
-function serviceNameOf({ state }: Requester, check: { readonly node: string; readonly serviceId: string; readonly serviceName: string }): string {
+function getCheckServiceName({ state }: Requester, check: { readonly node: string; readonly serviceId: string; readonly serviceName: string }): string {
   const found = state.catalog.nodeServices(check.node).value?.services.find(({ id }) => id === check.serviceId);
   return found?.service ?? check.serviceName;
 }
 
-function seesResult(requester: Requester, result: TxnResult): boolean {
+function canReadResult(requester: Requester, result: TxnResult): boolean {
   switch (result.kind) {
     case "kv":
       return requester.may.allows("key", result.entry.key, "read");
     case "node":
-      return seesNode(requester, result.node.node);
+      return canReadNode(requester, result.node.node);
     case "service":
-      return seesService(requester, result.service.service);
+      return canReadService(requester, result.service.service);
     case "check":
-      return seesNode(requester, result.check.node) && seesService(requester, result.check.serviceName);
+      return canReadNode(requester, result.check.node) && canReadService(requester, result.check.serviceName);
     default:
       return unreachable(result);
   }

@@ -1,19 +1,19 @@
 import type { Clock, WebClient } from "../../lib/platform/index.ts";
-import type { LoginsPort } from "../index.ts";
+import type { AuthMethodService } from "../index.ts";
 import { createJwtMethod } from "./jwt.ts";
 import { createKubernetesMethod } from "./kubernetes.ts";
-import { type AuthMethod, checkSelector, identityOf } from "./method.ts";
+import { type AuthMethod, checkSelector, toLoginIdentity } from "./method.ts";
 
-/** The auth methods of a server. Consul docs, ACL auth methods. */
-export function authMethods(clock: Pick<Clock, "wall">, web?: WebClient): LoginsPort {
+/** Creates the server's ACL auth methods. */
+export function createAuthMethods(clock: Pick<Clock, "wall">, web?: WebClient): AuthMethodService {
   const jwt = createJwtMethod(clock, web);
   const kubernetes = createKubernetesMethod(web);
-  // Each type goes with its own kind of whoever it recognises.
-  const using = <T>(type: string, use: <Who>(method: AuthMethod<Who>) => T): T => (type === "kubernetes" ? use(kubernetes) : use(jwt));
+  // Generic because each method type has its own principal type.
+  const withMethod = <T>(type: string, use: <Principal>(method: AuthMethod<Principal>) => T): T => (type === "kubernetes" ? use(kubernetes) : use(jwt));
   return {
-    check: ({ type, config }, options = { offline: false }) => using(type, (method) => method.check(config, options)),
-    checkSelector: ({ type }, selector) => using(type, (method) => checkSelector(method, selector)),
-    variables: ({ type, config }) => using(type, (method) => Object.fromEntries(method.variables(config).map((name) => [name, "x"]))),
-    authenticate: ({ type, config }, token) => using(type, async (method) => identityOf(method, await method.authenticate(config, token))),
+    check: ({ type, config }, options = { offline: false }) => withMethod(type, (method) => method.check(config, options)),
+    checkSelector: ({ type }, selector) => withMethod(type, (method) => checkSelector(method, selector)),
+    variables: ({ type, config }) => withMethod(type, (method) => Object.fromEntries(method.variables(config).map((name) => [name, "x"]))),
+    authenticate: ({ type, config }, token) => withMethod(type, async (method) => toLoginIdentity(method, await method.authenticate(config, token))),
   };
 }

@@ -1,5 +1,5 @@
 import type { JwtSettings } from "./jwt-settings.ts";
-import { denied } from "./method.ts";
+import { loginDeniedError } from "./method.ts";
 
 /** Consul's defaults, used when a leeway is 0. A negative leeway means none. */
 const DEFAULT_CLOCK_SKEW_MS = 60_000;
@@ -19,31 +19,31 @@ export interface MappedClaims {
  */
 export function validateClaims(payload: Payload, settings: JwtSettings, nowMs: number, providerIssuer: string | undefined): void {
   for (const issuer of [settings.BoundIssuer, providerIssuer ?? ""]) {
-    if (issuer !== "" && payload["iss"] !== issuer) throw denied("the token has the wrong issuer (iss)");
+    if (issuer !== "" && payload["iss"] !== issuer) throw loginDeniedError("the token has the wrong issuer (iss)");
   }
 
   const audiences = [payload["aud"] ?? []].flat();
   if (settings.BoundAudiences.length > 0) {
-    if (!settings.BoundAudiences.some((bound) => audiences.includes(bound))) throw denied("no audience of the token (aud) is in BoundAudiences");
+    if (!settings.BoundAudiences.some((bound) => audiences.includes(bound))) throw loginDeniedError("no audience of the token (aud) is in BoundAudiences");
   } else if (audiences.length > 0 && providerIssuer === undefined) {
     // OpenID Connect tokens always have an audience, and Consul exempts them from this rule.
-    throw denied("the token has an audience (aud), but the auth method has no BoundAudiences");
+    throw loginDeniedError("the token has an audience (aud), but the auth method has no BoundAudiences");
   }
 
-  if (providerIssuer !== undefined && readTime(payload, "exp") === undefined) throw denied("the token has no expiration time (exp)");
+  if (providerIssuer !== undefined && readTime(payload, "exp") === undefined) throw loginDeniedError("the token has no expiration time (exp)");
   validatePeriod(payload, settings, nowMs);
 }
 
 /** A token that lacks one end of its validity period is valid for a short time from the other. */
 function validatePeriod(payload: Payload, settings: JwtSettings, nowMs: number): void {
   const [issuedAt, notBefore, expiresAt] = ["iat", "nbf", "exp"].map((name) => readTime(payload, name));
-  if ((issuedAt ?? notBefore ?? expiresAt) === undefined) throw denied("the token has none of the claims iat, nbf and exp");
+  if ((issuedAt ?? notBefore ?? expiresAt) === undefined) throw loginDeniedError("the token has none of the claims iat, nbf and exp");
   const latestStart = Math.max(issuedAt ?? 0, notBefore ?? 0);
   const end = expiresAt ?? latestStart + resolveLeeway(settings.ExpirationLeeway, DEFAULT_VALIDITY_MS);
   const start = latestStart || end - resolveLeeway(settings.NotBeforeLeeway, DEFAULT_VALIDITY_MS);
   const skew = resolveLeeway(settings.ClockSkewLeeway, DEFAULT_CLOCK_SKEW_MS);
-  if (nowMs + skew < start) throw denied("the token is not valid yet");
-  if (nowMs - skew > end) throw denied("the token has expired");
+  if (nowMs + skew < start) throw loginDeniedError("the token is not valid yet");
+  if (nowMs - skew > end) throw loginDeniedError("the token has expired");
 }
 
 function resolveLeeway(configuredMs: number, defaultMs: number): number {
@@ -53,7 +53,7 @@ function resolveLeeway(configuredMs: number, defaultMs: number): number {
 /** Returns a time claim in milliseconds, or undefined if it is absent or zero. */
 function readTime(payload: Payload, name: string): number | undefined {
   const seconds = payload[name] ?? 0;
-  if (typeof seconds !== "number") throw denied(`the claim ${name} is not a number`);
+  if (typeof seconds !== "number") throw loginDeniedError(`the claim ${name} is not a number`);
   return seconds === 0 ? undefined : seconds * 1_000;
 }
 
@@ -77,7 +77,7 @@ export function mapClaims(payload: Payload, settings: JwtSettings): MappedClaims
 function stringifyClaim(value: unknown, claim: string): string {
   if (typeof value === "number") return String(Math.trunc(value));
   if (typeof value === "string" || typeof value === "boolean") return String(value);
-  throw denied(`the claim ${JSON.stringify(claim)} cannot be converted to a string`);
+  throw loginDeniedError(`the claim ${JSON.stringify(claim)} cannot be converted to a string`);
 }
 
 /** Looks up a claim by name, or by JSON Pointer if the name starts with a slash. */

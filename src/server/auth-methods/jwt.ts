@@ -1,18 +1,18 @@
 import type { JWTPayload, ProtectedHeaderParameters } from "jose";
 import type { Clock, WebClient } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { field, mapOf, struct, text, texts } from "../../model/filter/index.ts";
+import { field, mapOf, struct, stringType, stringListType } from "../../model/filter/index.ts";
 import { type MappedClaims, mapClaims, validateClaims } from "./jwt-claims.ts";
 import { decodeJwtSettings, SUPPORTED_ALGORITHMS } from "./jwt-settings.ts";
 import { type KeySet, KeySets } from "./key-sets.ts";
-import { type AuthMethod, denied } from "./method.ts";
+import { type AuthMethod, loginDeniedError } from "./method.ts";
 import { invalidConfig } from "./settings.ts";
 
 /** Creates the `jwt` auth method. The jose library is loaded on the first login. */
 export function createJwtMethod(clock: Pick<Clock, "wall">, web: WebClient | undefined): AuthMethod<MappedClaims> {
   const keySets = new KeySets(clock, web);
   return {
-    kind: struct({ value: field(({ value }: MappedClaims) => value, mapOf(text)), list: field(({ list }: MappedClaims) => list, mapOf(texts)) }),
+    kind: struct({ value: field(({ value }: MappedClaims) => value, mapOf(stringType)), list: field(({ list }: MappedClaims) => list, mapOf(stringListType)) }),
     async check(config, { offline }) {
       const settings = decodeJwtSettings(config);
       try {
@@ -25,14 +25,14 @@ export function createJwtMethod(clock: Pick<Clock, "wall">, web: WebClient | und
       const settings = decodeJwtSettings(config);
       const { header, payload } = await decodeToken(token);
       const algorithms = settings.JWTSupportedAlgs.length > 0 ? settings.JWTSupportedAlgs : SUPPORTED_ALGORITHMS;
-      if (!algorithms.includes(header.alg ?? "")) throw denied(`the token must be signed with one of ${algorithms.join(", ")}`);
+      if (!algorithms.includes(header.alg ?? "")) throw loginDeniedError(`the token must be signed with one of ${algorithms.join(", ")}`);
 
       let keySet = await keySets.get(settings);
       if (!(await isSignedBy(keySet, token, header.kid))) {
         const cached = keySet;
         keySet = await keySets.refresh(settings);
         const mayHaveNewKeys = keySet !== cached && settings.JWTValidationPubKeys.length === 0;
-        if (!mayHaveNewKeys || !(await isSignedBy(keySet, token, header.kid))) throw denied("no known key verifies the token's signature");
+        if (!mayHaveNewKeys || !(await isSignedBy(keySet, token, header.kid))) throw loginDeniedError("no known key verifies the token's signature");
       }
       validateClaims(payload, settings, clock.wall(), keySet.issuer);
       return mapClaims(payload, settings);
@@ -47,7 +47,7 @@ async function decodeToken(token: string): Promise<{ header: ProtectedHeaderPara
   try {
     return { header: decodeProtectedHeader(token), payload: decodeJwt(token) };
   } catch (error) {
-    throw error instanceof errors.JOSEError || error instanceof TypeError ? denied("the bearer token is not a valid JWT", error) : error;
+    throw error instanceof errors.JOSEError || error instanceof TypeError ? loginDeniedError("the bearer token is not a valid JWT", error) : error;
   }
 }
 

@@ -1,9 +1,9 @@
 import type { WebClient } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
-import { field, struct, text } from "../../model/filter/index.ts";
+import { field, struct, stringType } from "../../model/filter/index.ts";
 import { fetchJson } from "./fetch-json.ts";
-import { type AuthMethod, denied } from "./method.ts";
+import { type AuthMethod, loginDeniedError } from "./method.ts";
 import { decodeCaCert, decodeSettings, decodeString } from "./settings.ts";
 
 interface ServiceAccount {
@@ -12,7 +12,7 @@ interface ServiceAccount {
   readonly uid: string;
 }
 
-const part = <K extends keyof ServiceAccount>(name: K) => field((account: ServiceAccount) => account[name], text);
+const part = <K extends keyof ServiceAccount>(name: K) => field((account: ServiceAccount) => account[name], stringType);
 const NAMES = ["serviceaccount.namespace", "serviceaccount.name", "serviceaccount.uid"];
 const USER = /^system:serviceaccount:([^:]+):([^:]+)$/;
 
@@ -35,18 +35,18 @@ export function createKubernetesMethod(web: WebClient | undefined): AuthMethod<S
         bearerToken: settings.ServiceAccountJWT.trim(),
         body: writeJson({ apiVersion: "authentication.k8s.io/v1", kind: "TokenReview", spec: { token: bearerToken } }),
       });
-      const status = at(review, "status");
-      const user = at(status, "user");
-      const [, namespace, name] = USER.exec(String(at(user, "username"))) ?? [];
-      if (at(status, "authenticated") !== true || namespace === undefined || name === undefined)
-        throw denied("lookup failed: the cluster does not know this service account");
-      return { namespace, name, uid: String(at(user, "uid") ?? "") };
+      const status = getField(review, "status");
+      const user = getField(status, "user");
+      const [, namespace, name] = USER.exec(String(getField(user, "username"))) ?? [];
+      if (getField(status, "authenticated") !== true || namespace === undefined || name === undefined)
+        throw loginDeniedError("lookup failed: the cluster does not know this service account");
+      return { namespace, name, uid: String(getField(user, "uid") ?? "") };
     },
     variables: () => NAMES,
     valuesOf: ({ namespace, name, uid }) => ({ "serviceaccount.namespace": namespace, "serviceaccount.name": name, "serviceaccount.uid": uid }),
   };
 }
 
-function at(value: JsonValue | undefined, name: string): JsonValue | undefined {
+function getField(value: JsonValue | undefined, name: string): JsonValue | undefined {
   return value !== undefined && isJsonObject(value) ? value[name] : undefined;
 }

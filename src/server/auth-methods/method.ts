@@ -1,46 +1,46 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { compileFilter, FilterFault, FilterSyntaxFault, type Kind } from "../../model/filter/index.ts";
-import type { Identity } from "../index.ts";
+import { compileFilter, FilterError, FilterSyntaxError, type FilterType } from "../../model/filter/index.ts";
+import type { LoginIdentity } from "../index.ts";
 import type { RawConfig } from "./settings.ts";
 
-/** How one type of auth method works. `Who` is what it finds out. */
-export interface AuthMethod<Who> {
+/** One type of auth method. `Principal` describes the authenticated caller. */
+export interface AuthMethod<Principal> {
   /** Throws `internal` if the settings are invalid. With `offline`, contacts no key server. */
   check(config: RawConfig, options: { readonly offline: boolean }): void | Promise<void>;
-  /** Rejects with `permission-denied` whoever is not known. */
-  authenticate(config: RawConfig, bearerToken: string): Promise<Who>;
-  /** What selectors of binding rules look at. */
-  readonly kind: Kind<Who>;
-  /** What names in binding rules may say. */
+  /** Rejects with `permission-denied` if the bearer token is not valid. */
+  authenticate(config: RawConfig, bearerToken: string): Promise<Principal>;
+  /** The fields available to binding rule selectors. */
+  readonly kind: FilterType<Principal>;
+  /** Returns the variables that a binding rule's bind name may reference. */
   variables(config: RawConfig): readonly string[];
-  valuesOf(who: Who): Readonly<Record<string, string>>;
+  valuesOf(principal: Principal): Readonly<Record<string, string>>;
 }
 
-export function identityOf<Who>({ kind, valuesOf }: AuthMethod<Who>, who: Who): Identity {
+export function toLoginIdentity<Principal>({ kind, valuesOf }: AuthMethod<Principal>, principal: Principal): LoginIdentity {
   return {
-    variables: valuesOf(who),
-    // One that was valid when it was written; where it is not any more it holds for nobody.
+    variables: valuesOf(principal),
+    // The selector was valid when it was saved. If it has become invalid, it matches nothing.
     matches(selector) {
       try {
-        return compileFilter(selector, kind)(who);
+        return compileFilter(selector, kind)(principal);
       } catch (error) {
-        if (error instanceof FilterFault || error instanceof FilterSyntaxFault) return false;
+        if (error instanceof FilterError || error instanceof FilterSyntaxError) return false;
         throw error;
       }
     },
   };
 }
 
-export function checkSelector<Who>({ kind }: AuthMethod<Who>, selector: string): void {
+export function checkSelector<Principal>({ kind }: AuthMethod<Principal>, selector: string): void {
   if (selector === "") return;
   try {
     compileFilter(selector, kind);
   } catch (error) {
-    if (!(error instanceof FilterFault || error instanceof FilterSyntaxFault)) throw error;
+    if (!(error instanceof FilterError || error instanceof FilterSyntaxError)) throw error;
     throw new KvorumError("internal", `invalid Binding Rule: Selector is invalid: ${error.message}`, { cause: error });
   }
 }
 
-export function denied(why: string, cause?: unknown): KvorumError {
-  return new KvorumError("permission-denied", `Permission denied: ${why}`, { cause });
+export function loginDeniedError(reason: string, cause?: unknown): KvorumError {
+  return new KvorumError("permission-denied", `Permission denied: ${reason}`, { cause });
 }

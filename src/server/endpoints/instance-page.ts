@@ -1,16 +1,16 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { CheckedInstance, InstancePage, InstanceQuery, RequestOf } from "../../model/index.ts";
 
-/** Stands between the parts of a place in the order; sorts before all that names contain. */
+/** Separates the parts of a sort key. Sorts before any character in a name. */
 const SEPARATOR = "\0";
-/** The worst first: what wants to be seen. */
+/** Sorts the worst status first. */
 const SEVERITY: ReadonlyMap<string, string> = new Map([
   ["critical", "0"],
   ["warning", "1"],
   ["passing", "2"],
 ]);
 
-type Rows = (rows: readonly CheckedInstance[]) => readonly CheckedInstance[];
+type InstanceFilter = (rows: readonly CheckedInstance[]) => readonly CheckedInstance[];
 type PageRequest = RequestOf<"Health.Instances">;
 
 interface Row {
@@ -18,58 +18,62 @@ interface Row {
   readonly place: string;
 }
 
-/** The last selection of a list of instances: a client that reads page after page has it sorted once. */
+/**
+ * Caches the last sorted selection of each instance list, so that paging through it sorts only
+ * once.
+ */
 const lastSorted = new WeakMap<readonly CheckedInstance[], { readonly selection: string; readonly rows: readonly Row[] }>();
 
 /**
- * Filters, sorts and cuts a page out of all instances. A page begins behind the place that the one before ended at, so that what comes and goes in
- * between moves no row to another page. Throws `bad-request` when `after` is none of our making.
+ * Returns a function that filters, sorts and paginates instances. The cursor holds the previous
+ * page's last sort key, so concurrent changes do not shift rows between pages. Throws `bad-request`
+ * if `after` is not a valid cursor.
  */
-export function pageOf(wish: PageRequest, filter: Rows | undefined): (all: InstancePage) => InstancePage {
-  const after = wish.after === "" ? undefined : placeOfCursor(wish.after);
-  const sign = wish.descending ? -1 : 1;
+export function createInstancePaginator(request: PageRequest, filter: InstanceFilter | undefined): (all: InstancePage) => InstancePage {
+  const after = request.after === "" ? undefined : decodeCursor(request.after);
+  const sign = request.descending ? -1 : 1;
   return ({ instances }) => {
-    const rows = sortedRows(instances, wish, filter);
+    const rows = sortedRows(instances, request, filter);
     const found = after === undefined ? 0 : rows.findIndex(({ place }) => sign * compare(place, after) > 0);
     const from = found === -1 ? rows.length : found;
-    const page = rows.slice(from, wish.limit === 0 ? undefined : from + wish.limit);
+    const page = rows.slice(from, request.limit === 0 ? undefined : from + request.limit);
     const last = page.at(-1);
-    const next = last === undefined || last === rows.at(-1) ? "" : cursorOf(last.place);
+    const next = last === undefined || last === rows.at(-1) ? "" : encodeCursor(last.place);
     return { instances: page.map(({ instance }) => instance), total: rows.length, next };
   };
 }
 
-function sortedRows(instances: readonly CheckedInstance[], wish: PageRequest, filter: Rows | undefined): readonly Row[] {
-  const selection = JSON.stringify([wish.tags, wish.onlyPassing, wish.order, wish.descending, wish.options.filter]);
-  const known = lastSorted.get(instances);
-  if (known?.selection === selection) return known.rows;
-  const tags = wish.tags.map(fold);
-  const wanted = instances.filter((one) => (!wish.onlyPassing || statusOf(one) === "passing") && hasTags(one, tags));
-  const rows = (filter?.(wanted) ?? wanted).map((instance) => ({ instance, place: placeOf(instance, wish) }));
-  const sign = wish.descending ? -1 : 1;
+function sortedRows(instances: readonly CheckedInstance[], request: PageRequest, filter: InstanceFilter | undefined): readonly Row[] {
+  const selection = JSON.stringify([request.tags, request.onlyPassing, request.order, request.descending, request.options.filter]);
+  const cached = lastSorted.get(instances);
+  if (cached?.selection === selection) return cached.rows;
+  const tags = request.tags.map(fold);
+  const wanted = instances.filter((one) => (!request.onlyPassing || getWorstStatus(one) === "passing") && hasTags(one, tags));
+  const rows = (filter?.(wanted) ?? wanted).map((instance) => ({ instance, place: buildSortKey(instance, request) }));
+  const sign = request.descending ? -1 : 1;
   rows.sort((a, b) => sign * compare(a.place, b.place));
   lastSorted.set(instances, { selection, rows });
   return rows;
 }
 
-/** The worst of its checks; an instance without checks passes. */
-function statusOf({ checks }: CheckedInstance): string {
+/** Returns the worst status of the instance's checks, or passing if it has none. */
+function getWorstStatus({ checks }: CheckedInstance): string {
   let worst = "passing";
-  for (const { status } of checks) if (severityOf(status) < severityOf(worst)) worst = status;
+  for (const { status } of checks) if (getSeverity(status) < getSeverity(worst)) worst = status;
   return worst;
 }
 
-/** What is none of the three is as bad as critical. */
-function severityOf(status: string): string {
+/** Treats an unknown status as critical. */
+function getSeverity(status: string): string {
   return SEVERITY.get(status) ?? "0";
 }
 
-function placeOf(instance: CheckedInstance, { order }: InstanceQuery): string {
+function buildSortKey(instance: CheckedInstance, { order }: InstanceQuery): string {
   const { service, node } = instance;
-  const places = [fold(service.service), fold(node.node), fold(service.id)];
-  if (order === "status") places.unshift(severityOf(statusOf(instance)));
-  if (order === "node") places.unshift(fold(node.node));
-  return places.join(SEPARATOR);
+  const parts = [fold(service.service), fold(node.node), fold(service.id)];
+  if (order === "status") parts.unshift(getSeverity(getWorstStatus(instance)));
+  if (order === "node") parts.unshift(fold(node.node));
+  return parts.join(SEPARATOR);
 }
 
 function hasTags({ service }: CheckedInstance, wanted: readonly string[]): boolean {
@@ -78,13 +82,13 @@ function hasTags({ service }: CheckedInstance, wanted: readonly string[]): boole
   return wanted.every((tag) => own.includes(tag));
 }
 
-function cursorOf(place: string): string {
+function encodeCursor(place: string): string {
   return Buffer.from(place).toString("base64url");
 }
 
-function placeOfCursor(cursor: string): string {
+function decodeCursor(cursor: string): string {
   const place = Buffer.from(cursor, "base64url").toString("utf8");
-  if (cursorOf(place) !== cursor || !place.includes(SEPARATOR)) throw new BadRequestError(`Invalid "after": no page ended at "${cursor}"`);
+  if (encodeCursor(place) !== cursor || !place.includes(SEPARATOR)) throw new BadRequestError(`Invalid "after": no page ended at "${cursor}"`);
   return place;
 }
 

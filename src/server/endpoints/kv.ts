@@ -1,48 +1,52 @@
 import { type ByteString, byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { KvEntry, KvWrite, RequestOf, TxnAnswer, TxnError, TxnOp } from "../../model/index.ts";
-import { done, propose, type ServerContext } from "../context.ts";
+import { unwrapOutcome, propose, type ServerContext } from "../context.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
-import { settleTxn } from "./registration.ts";
+import { normalizeTxn } from "./registration.ts";
 import { checkTxnReadSize } from "./txn-size.ts";
 
-/** Consul api-docs, KV store. False: the condition did not hold, or the key is under lock-delay. */
+/** Applies a KV write. Returns false if its condition fails or the key is under lock-delay. */
 export async function applyKv(context: ServerContext, { write }: RequestOf<"KV.Apply">): Promise<boolean> {
   if (write.verb !== "delete-tree" && write.key === "") throw new KvorumError("internal", "Must provide key");
-  const delayed = lockDelayed(context, write);
+  const delayed = getLockDelayedKey(context, write);
   if (delayed !== undefined) {
-    context.logger.warn("Lock refused: the key is under lock-delay", { key: byteStringToUtf8(delayed) });
+    context.logger.warn("Lock rejected: the key is under lock-delay", { key: byteStringToUtf8(delayed) });
     return false;
   }
   const { clock } = context.platform;
-  const began = clock.now();
-  const attempt = async (): Promise<boolean> => done(await propose(context, "kv.write", write));
-  const isInVain = (): boolean => context.state.kv.isInVain(write);
+  const startedAt = clock.now();
+  const attempt = async (): Promise<boolean> => unwrapOutcome(await propose(context, "kv.write", write));
+  const isInVain = (): boolean => context.state.kv.wouldFailCondition(write);
   const entryAt = (key: ByteString): KvEntry | undefined => context.state.kv.get(key).value;
-  if (write.verb === "lock") await context.lockTurns.turnOf(write.session, entryAt(write.key));
+  if (write.verb === "lock") await context.lockTurns.waitForTurn(write.session, entryAt(write.key));
   const applied = await (write.verb === "lock" ? context.lockAttempts.run(write.key, attempt, isInVain) : attempt());
-  context.meters.kvApply.observe(clock.now() - began);
+  context.meters.kvApply.observe(clock.now() - startedAt);
   if (write.verb !== "unlock") return applied;
-  // Who gives a lock back hears of it after those who wait for it: it would be first at the lock again, every time.
+  // Wake the waiters before replying. Otherwise the previous holder would always reacquire the lock
+  // first.
   await new Promise<void>((resolve) => clock.soon(resolve));
-  context.lockTurns.gaveBack(entryAt(write.key), write.session);
+  context.lockTurns.recordRelease(entryAt(write.key), write.session);
   return applied;
 }
 
-/** Consul api-docs, transactions. The rules of the store are the store's; only the leader knows of lock-delays. */
+/**
+ * Applies a transaction. Lock-delays are checked here because only the leader tracks them; the
+ * store checks the rest.
+ */
 export async function applyTxn(context: ServerContext, { ops }: RequestOf<"Txn.Apply">): Promise<TxnAnswer> {
-  const settled = settleTxn(ops);
-  const errors = [...settled.errors, ...ops.flatMap((op, opIndex) => [...lockDelayError(context, op, opIndex), ...nodeIdError(context, op, opIndex)])].sort(
+  const normalized = normalizeTxn(ops);
+  const errors = [...normalized.errors, ...ops.flatMap((op, opIndex) => [...lockDelayError(context, op, opIndex), ...nodeIdError(context, op, opIndex)])].sort(
     (a, b) => a.opIndex - b.opIndex,
   );
   if (errors.length > 0) return { results: [], errors };
   checkTxnReadSize(context.state, ops);
   const { clock } = context.platform;
-  const began = clock.now();
-  const removes = settled.ops.some((op) => (op.kind === "service" || op.kind === "check") && (op.verb === "delete" || op.verb === "delete-cas"));
-  const answer = await (removes ? propose(context, "txn.remove", { ops: settled.ops, at: clock.wall() }) : propose(context, "txn", { ops: settled.ops }));
-  context.meters.txnApply.observe(clock.now() - began);
-  return answer;
+  const startedAt = clock.now();
+  const removes = normalized.ops.some((op) => (op.kind === "service" || op.kind === "check") && (op.verb === "delete" || op.verb === "delete-cas"));
+  const response = await (removes ? propose(context, "txn.remove", { ops: normalized.ops, at: clock.wall() }) : propose(context, "txn", { ops: normalized.ops }));
+  context.meters.txnApply.observe(clock.now() - startedAt);
+  return response;
 }
 
 function nodeIdError(context: ServerContext, op: TxnOp, opIndex: number): readonly TxnError[] {
@@ -52,10 +56,10 @@ function nodeIdError(context: ServerContext, op: TxnOp, opIndex: number): readon
 
 function lockDelayError(context: ServerContext, op: TxnOp, opIndex: number): readonly TxnError[] {
   if (op.kind !== "kv" || op.op.verb !== "lock") return [];
-  const delayed = lockDelayed(context, op.op);
+  const delayed = getLockDelayedKey(context, op.op);
   return delayed === undefined ? [] : [{ opIndex, what: `failed to lock key "${byteStringToUtf8(delayed)}" due to lock delay` }];
 }
 
-function lockDelayed(context: ServerContext, write: KvWrite): ByteString | undefined {
-  return write.verb === "lock" && context.lockDelays.holds(write.key) ? write.key : undefined;
+function getLockDelayedKey(context: ServerContext, write: KvWrite): ByteString | undefined {
+  return write.verb === "lock" && context.lockDelays.isDelayed(write.key) ? write.key : undefined;
 }

@@ -9,14 +9,14 @@ const TUNNEL_KEY = /^[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/;
 const ADDRESS = /^[\w.:%[\]-]{0,300}$/;
 
 /** Returns the report, or throws `bad-request` if its tunnel key is malformed. */
-export function validReport(report: NodeReport): NodeReport {
+export function validateNodeReport(report: NodeReport): NodeReport {
   const { nodeId, tunnelKey = "" } = report;
   if (tunnelKey === "" || TUNNEL_KEY.test(tunnelKey)) return report;
   throw new BadRequestError(`Invalid tunnel key for node ${nodeId}: expected 32 bytes in base64`);
 }
 
 /** Returns the admission, or throws `bad-request` if one of its addresses is malformed. */
-export function validAdmission(admission: Admission): Admission {
+export function validateAdmission(admission: Admission): Admission {
   const invalid = [admission.address, admission.managerAddress].find((address) => !ADDRESS.test(address));
   if (invalid === undefined) return admission;
   throw new BadRequestError(`Invalid node address ${JSON.stringify(invalid.slice(0, 100))}: expected an IP address or host name`);

@@ -3,10 +3,10 @@ import { formatDurationMs } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
 import type { RaftConfigurationInfo, RequestOf, ServerStats } from "../../model/index.ts";
-import { done, propose, type ServerContext } from "../context.ts";
+import { unwrapOutcome, propose, type ServerContext } from "../context.ts";
 import { serverStats } from "./status.ts";
 
-/** Consul api-docs, operator/raft: read configuration. */
+/** Returns the Raft configuration. */
 export function raftConfiguration(context: ServerContext): RaftConfigurationInfo {
   const { configuration, configurationIndex } = context.raft.status();
   const leader = context.leadership.view.leader?.id;
@@ -21,26 +21,27 @@ export function raftConfiguration(context: ServerContext): RaftConfigurationInfo
   return { servers, index: configurationIndex };
 }
 
-/** The texts are Consul's. */
+/** Removes a server from the Raft configuration. Error messages match Consul's. */
 export async function removePeer(context: ServerContext, request: RequestOf<"Operator.RaftRemovePeer">): Promise<void> {
   const { id, address, byAddress = address !== "" } = request;
   const { servers } = context.raft.status().configuration;
   const server = servers.find((known) => (byAddress ? known.address === address : known.id === id));
-  if (server === undefined) throw unknownServer(byAddress ? `address "${address}"` : `id "${id}"`);
+  if (server === undefined) throw unknownServerError(byAddress ? `address "${address}"` : `id "${id}"`);
   context.logger.warn("Removing server as requested by an operator", { server: server.name, id: server.id, address: server.address });
   await context.raft.changeMembership({ kind: "remove", id: server.id });
 }
 
 /**
- * Asks the server at the address who it is and adds it as a learner; autopilot lets it vote. A server that is known is
- * noted at its new address. One with a log of its own is refused: its history would be overwritten.
+ * Adds the server at the address as a learner, which autopilot promotes later. Updates the address
+ * of a known server. Rejects a server with a log from another cluster, because that log would be
+ * overwritten.
  */
 export async function addPeer(context: ServerContext, { address }: RequestOf<"Operator.RaftAddPeer">): Promise<{ readonly id: string }> {
-  const stats = await askServer(context, address);
+  const stats = await fetchServerStats(context, address);
   const known = context.raft.status().configuration.servers.find((server) => server.id === stats.id);
-  if (known === undefined) refuseStranger(context, stats, address);
+  if (known === undefined) checkServerCanJoin(context, stats, address);
   await context.raft.changeMembership({ kind: "add-learner", id: asNodeId(stats.id), address: stats.address, name: stats.name });
-  context.logger.info(known === undefined ? "Server added as a learner" : "Server noted at its address", {
+  context.logger.info(known === undefined ? "Server added as a learner" : "Server address updated", {
     server: stats.name,
     id: stats.id,
     address: stats.address,
@@ -51,19 +52,19 @@ export async function addPeer(context: ServerContext, { address }: RequestOf<"Op
 export async function transferLeader(context: ServerContext, { id }: RequestOf<"Operator.RaftTransferLeader">): Promise<void> {
   if (id === "") return context.raft.transferLeadership();
   const server: ServerEntry | undefined = context.raft.status().configuration.servers.find((known) => known.id === id);
-  if (server === undefined) throw unknownServer(`id "${id}"`);
+  if (server === undefined) throw unknownServerError(`id "${id}"`);
   await context.raft.transferLeadership(server.id);
 }
 
-function unknownServer(named: string): KvorumError {
+function unknownServerError(named: string): KvorumError {
   return new KvorumError("unknown-server", `${named} was not found in the Raft configuration`);
 }
 
 export async function setAutopilot(context: ServerContext, { config, cas }: RequestOf<"Operator.AutopilotSetConfig">): Promise<boolean> {
-  return done(await propose(context, "autopilot.set", { config, cas }));
+  return unwrapOutcome(await propose(context, "autopilot.set", { config, cas }));
 }
 
-async function askServer(context: ServerContext, address: string): Promise<ServerStats> {
+async function fetchServerStats(context: ServerContext, address: string): Promise<ServerStats> {
   if (address === context.rpc.address) return serverStats(context);
   try {
     return await context.rpc.call({ address }, "Status.Server", {});
@@ -73,22 +74,25 @@ async function askServer(context: ServerContext, address: string): Promise<Serve
   }
 }
 
-function heard({ raft }: ServerContext, id: string): string {
+function describeLastContact({ raft }: ServerContext, id: string): string {
   const ms = raft.status().peers.find((peer) => peer.id === id)?.lastContactMs;
   return ms === undefined ? "before this server led" : `${formatDurationMs(Math.round(ms / 1_000) * 1_000)} ago`;
 }
 
-/** Throws `conflict` for a server that may not be added. One that had been a member knows others of this cluster: its log is of the same history. */
-export function refuseStranger(context: ServerContext, stats: ServerStats, address: string): void {
+/**
+ * Throws `conflict` if the server may not be added. A server with a log is accepted only if its
+ * configuration overlaps this cluster's, which shows a shared history.
+ */
+export function checkServerCanJoin(context: ServerContext, stats: ServerStats, address: string): void {
   context.logVersions.checkCanJoin(stats);
   const { servers } = context.raft.status().configuration;
   if (!stats.empty && !stats.servers.some((id) => servers.some((known) => known.id === id))) {
     throw new KvorumError("conflict", `Cannot add server at "${address}": it has a log of its own; start it with an empty data directory`);
   }
-  const namesake = servers.find((server) => server.name.toLowerCase() === stats.name.toLowerCase());
-  if (namesake !== undefined) {
-    const holder = `server "${namesake.id}" at ${namesake.address}, last heard ${heard(context, namesake.id)}`;
-    const command = `kvorum operator raft remove-peer -id=${namesake.id}`;
+  const sameName = servers.find((server) => server.name.toLowerCase() === stats.name.toLowerCase());
+  if (sameName !== undefined) {
+    const holder = `server "${sameName.id}" at ${sameName.address}, last heard ${describeLastContact(context, sameName.id)}`;
+    const command = `kvorum operator raft remove-peer -id=${sameName.id}`;
     throw new KvorumError(
       "conflict",
       `Cannot add server at "${address}": its name "${stats.name}" is held by ${holder}; if that one is gone for good: ${command}`,

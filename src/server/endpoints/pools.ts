@@ -1,15 +1,15 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { RequestOf } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
-import type { PoolsPort } from "../ports.ts";
+import type { GossipPoolService } from "../interfaces.ts";
 
-/** Consul api-docs, event: fire. */
+/** Broadcasts a user event through the gossip pool. */
 export function fireEvent({ pools }: ServerContext, { name, payload }: RequestOf<"Event.Fire">): void {
   pools.fireEvent(name, payload);
 }
 
-/** A server that is in no pool: alone, or in a test of the server itself. */
-export function noPools(datacenter: string): PoolsPort {
+/** Returns a stub for a server without gossip pools, such as a standalone or test server. */
+export function createNoopPools(datacenter: string): GossipPoolService {
   return {
     fireEvent() {
       throw new KvorumError("unavailable", "This server is not in a gossip pool");

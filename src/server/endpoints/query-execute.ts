@@ -3,95 +3,110 @@ import { messageOf } from "../../lib/util/errors.ts";
 import type { CheckedInstance, QueryExecution, QueryFound, QueryResolved, ReadMeta, RequestOf } from "../../model/index.ts";
 import type { OnCancel } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
-import type { DatacentersPort } from "../ports.ts";
-import type { Reads } from "../reads.ts";
+import type { DatacenterRouter } from "../interfaces.ts";
+import type { ReadRouter } from "../reads.ts";
 import { WatchSet } from "../state/index.ts";
-import { inOrder } from "./query-near.ts";
+import { orderQueryResults } from "./query-near.ts";
 import { resolveQuery } from "./query-resolve.ts";
 
-/** What a query found without waiting. */
+/** The result of executing a prepared query synchronously against local state. */
 export interface LocalExecution {
   readonly execution: QueryExecution;
-  /** The order of the instances says nothing: whoever gives them away shuffles them. Otherwise it is by where client and nodes are, which is not watched. */
+  /**
+   * True if the instances are unordered and the caller must shuffle them. Otherwise they are sorted
+   * by network distance, which is not watched.
+   */
   readonly byChance: boolean;
-  /** Calls once, when the query, or what it finds, has changed. To be armed in the turn of the read, if at all. */
+  /**
+   * Calls `changed` once when the query or its results change. Must be called in the same tick as
+   * the read.
+   */
   watch(changed: () => void): Disposable;
 }
 
 type Request = RequestOf<"Query.Execute">;
 
-/** Executes prepared queries: one read here, and when it finds nobody one in each datacenter that the query falls back to, in turn. */
-export class QueryExecutions {
+/**
+ * Executes prepared queries locally. If no instance is found, tries each failover datacenter in
+ * order.
+ */
+export class PreparedQueryExecutor {
   readonly #context: ServerContext;
-  readonly #reads: Reads;
-  readonly #datacenters: DatacentersPort | undefined;
+  readonly #reads: ReadRouter;
+  readonly #datacenters: DatacenterRouter | undefined;
 
-  constructor(context: ServerContext, reads: Reads, datacenters: DatacentersPort | undefined) {
+  constructor(context: ServerContext, reads: ReadRouter, datacenters: DatacenterRouter | undefined) {
     this.#context = context;
     this.#reads = reads;
     this.#datacenters = datacenters;
   }
 
-  /** Consul api-docs, execute prepared query. Rejects with `not-found`. */
+  /** Executes a prepared query. Rejects with `not-found` if it does not exist. */
   async execute(request: Request, onCancel: OnCancel): Promise<QueryExecution> {
     const { meters, platform } = this.#context;
-    const began = platform.clock.now();
+    const startedAt = platform.clock.now();
     const execution = await this.#execute(request, onCancel);
-    meters.queryExecute.observe(platform.clock.now() - began);
+    meters.queryExecute.observe(platform.clock.now() - startedAt);
     return execution;
   }
 
   async #execute(request: Request, onCancel: OnCancel): Promise<QueryExecution> {
     const { idOrName, connect } = request;
     const options = { ...request.options, minIndex: 0, filter: "" };
-    const { value, meta } = await this.#reads.answer("Query.Resolve", { idOrName, connect, options }, onCancel, false);
+    const { value, meta } = await this.#reads.handleRead("Query.Resolve", { idOrName, connect, options }, onCancel, false);
     const { state, platform, settings } = this.#context;
     const { random } = platform;
     const { datacenter } = settings;
-    const instances = inOrder(value.instances, { state, random, query: value.query, source: request.source, datacenter });
-    const here: QueryFound = {
+    const instances = orderQueryResults(value.instances, { state, random, query: value.query, source: request.source, datacenter });
+    const localResult: QueryFound = {
       service: value.query.service.service,
-      instances: cut(instances, request.limit),
+      instances: applyLimit(instances, request.limit),
       ttl: value.query.dns.ttl,
       datacenter,
     };
-    if (here.instances.length > 0) return { found: here, failovers: 0, meta };
-    return { ...(await this.#elsewhere(here, value, request)), meta };
+    if (localResult.instances.length > 0) return { found: localResult, failovers: 0, meta };
+    return { ...(await this.#executeFailover(localResult, value, request)), meta };
   }
 
-  /** From the state at hand, as old as it may be; `undefined` when other datacenters would have to be asked. Throws `not-found`. */
+  /**
+   * Executes against local, possibly stale state. Returns `undefined` if failover is needed. Throws
+   * `not-found`.
+   */
   now(request: Request, contact: Omit<ReadMeta, "index">): LocalExecution | undefined {
     const { state, platform, settings, access } = this.#context;
     const watch = new WatchSet();
-    const { index, value } = access.guard("Query.Resolve", request, (looked) => resolveQuery(state, request, looked))(watch);
+    const { index, value } = access.guard("Query.Resolve", request, (watchSet) => resolveQuery(state, request, watchSet))(watch);
     const { query } = value;
-    if (value.instances.length === 0 && this.#failoverOf(query).length > 0) return undefined;
+    if (value.instances.length === 0 && this.#getFailoverDatacenters(query).length > 0) return undefined;
     const { datacenter } = settings;
     const byChance = query.service.near === "" && request.source.near === "";
-    const instances = byChance ? value.instances : inOrder(value.instances, { state, random: platform.random, query, source: request.source, datacenter });
-    const found: QueryFound = { service: query.service.service, instances: cut(instances, request.limit), ttl: query.dns.ttl, datacenter };
+    const instances = byChance ? value.instances : orderQueryResults(value.instances, { state, random: platform.random, query, source: request.source, datacenter });
+    const found: QueryFound = { service: query.service.service, instances: applyLimit(instances, request.limit), ttl: query.dns.ttl, datacenter };
     return { execution: { found, failovers: 0, meta: { index, ...contact } }, byChance, watch: (changed) => watch.wait(changed) };
   }
 
-  /** The first datacenter that finds anybody; the last one's answer when none does. One that cannot be asked counts as asked. */
-  async #elsewhere(here: QueryFound, { query }: QueryResolved, request: Request): Promise<Omit<QueryExecution, "meta">> {
-    let found = here;
+  /**
+   * Returns the result of the first failover datacenter with instances, or else the last result.
+   * Unreachable datacenters count as failovers.
+   */
+  async #executeFailover(localResult: QueryFound, { query }: QueryResolved, request: Request): Promise<Omit<QueryExecution, "meta">> {
+    let found = localResult;
     let failovers = 0;
     const token = this.#context.state.queries.get(query.id).value?.token || request.options.token;
-    for (const datacenter of this.#failoverOf(query)) {
+    for (const datacenter of this.#getFailoverDatacenters(query)) {
       failovers++;
       const options = { ...request.options, token, datacenter, minIndex: 0, filter: "" };
       try {
-        const there = await this.#datacenters?.of(datacenter).call("Query.Instances", { query, connect: request.connect, options });
-        if (there === undefined) continue;
-        const instances = inOrder(there.value.instances, {
+        const remoteResult = await this.#datacenters?.of(datacenter).call("Query.Instances", { query, connect: request.connect, options });
+        if (remoteResult === undefined) continue;
+        const instances = orderQueryResults(remoteResult.value.instances, {
           state: this.#context.state,
           random: this.#context.platform.random,
           query: { ...query, service: { ...query.service, near: "" } },
           source: { ...request.source, near: "" },
           datacenter: this.#context.settings.datacenter,
         });
-        found = { ...there.value, instances: cut(instances, request.limit), datacenter };
+        found = { ...remoteResult.value, instances: applyLimit(instances, request.limit), datacenter };
       } catch (error) {
         passBugs(error);
         this.#context.logger.warn("Failed querying for service in datacenter", { service: query.service.service, datacenter, error: messageOf(error) });
@@ -102,8 +117,11 @@ export class QueryExecutions {
     return { found, failovers };
   }
 
-  /** The nearest ones first, then those named, each once; those that nobody knows are left out, as in Consul. */
-  #failoverOf({ service }: QueryResolved["query"]): readonly string[] {
+  /**
+   * Returns the failover datacenters without duplicates: the nearest N, then the named ones. Skips
+   * unknown datacenters, as Consul does.
+   */
+  #getFailoverDatacenters({ service }: QueryResolved["query"]): readonly string[] {
     const { nearestN, datacenters } = service.failover;
     if (nearestN <= 0 && (datacenters ?? []).length === 0) return [];
     const others = this.#context.pools.datacenters().filter((name) => name !== this.#context.settings.datacenter);
@@ -112,6 +130,6 @@ export class QueryExecutions {
   }
 }
 
-function cut(instances: readonly CheckedInstance[], limit: number): readonly CheckedInstance[] {
+function applyLimit(instances: readonly CheckedInstance[], limit: number): readonly CheckedInstance[] {
   return limit > 0 ? instances.slice(0, limit) : instances;
 }

@@ -3,28 +3,31 @@ import type { CheckedInstance, PreparedQuery, QuerySource } from "../../model/in
 import { sortedByDistance } from "../near.ts";
 import type { StateStore } from "../state/index.ts";
 
-/** How far from the front the node that was asked from is looked for: distance puts it there, or it has no coordinate. Consul's number. */
-const FRONT = 10;
+/** How many of the nearest instances are searched for the source node. Matches Consul. */
+const SOURCE_SEARCH_DEPTH = 10;
 
 /**
- * Instances in the order in which a query answers: by chance, and where it has a node to sort from nearest to that first, itself before all.
- * `datacenter` is ours.
+ * Orders query results. Shuffles them and, if there is a `near` node, sorts by distance with that
+ * node first. `datacenter` is the local datacenter.
  */
-export function inOrder(
+export function orderQueryResults(
   instances: readonly CheckedInstance[],
-  how: { readonly state: StateStore; readonly random: Random; readonly query: PreparedQuery; readonly source: QuerySource; readonly datacenter: string },
+  options: { readonly state: StateStore; readonly random: Random; readonly query: PreparedQuery; readonly source: QuerySource; readonly datacenter: string },
 ): readonly CheckedInstance[] {
-  const { state, query, source } = how;
-  const shuffled = shuffle(instances, how.random);
-  const near = nearOf(state, query, source);
+  const { state, query, source } = options;
+  const shuffled = shuffle(instances, options.random);
+  const near = resolveNearNode(state, query, source);
   if (near === "") return shuffled;
   const byDistance = sortedByDistance(state, near, shuffled, ({ node }) => node.node);
-  const own = source.datacenter === how.datacenter ? byDistance.slice(0, FRONT).findIndex(({ node }) => fold(node.node) === fold(near)) : -1;
-  return own > 0 ? exchanged(byDistance, own) : byDistance;
+  const own = source.datacenter === options.datacenter ? byDistance.slice(0, SOURCE_SEARCH_DEPTH).findIndex(({ node }) => fold(node.node) === fold(near)) : -1;
+  return own > 0 ? swapToFront(byDistance, own) : byDistance;
 }
 
-/** The node to sort from: what is asked for goes before what the query says. Empty: none. */
-function nearOf(state: StateStore, { service }: PreparedQuery, source: QuerySource): string {
+/**
+ * Returns the node to sort by distance from, or an empty string. The request overrides the query's
+ * setting.
+ */
+function resolveNearNode(state: StateStore, { service }: PreparedQuery, source: QuerySource): string {
   const near = source.near || service.near;
   if (near === "_agent") return source.agent;
   if (near !== "_ip") return near;
@@ -32,21 +35,21 @@ function nearOf(state: StateStore, { service }: PreparedQuery, source: QuerySour
   return at?.node ?? "";
 }
 
-/** Fisher and Yates. */
+/** Fisher-Yates shuffle. */
 function shuffle(list: readonly CheckedInstance[], random: Random): readonly CheckedInstance[] {
   const copy = [...list];
-  for (let at = copy.length - 1; at > 0; at--) exchange(copy, at, random.int(at + 1));
+  for (let at = copy.length - 1; at > 0; at--) swap(copy, at, random.int(at + 1));
   return copy;
 }
 
-/** The list with the first and another one in each other's place, as Consul has it. */
-function exchanged(list: readonly CheckedInstance[], at: number): readonly CheckedInstance[] {
+/** Returns a copy with the element at `at` swapped to the front, as Consul does. */
+function swapToFront(list: readonly CheckedInstance[], at: number): readonly CheckedInstance[] {
   const copy = [...list];
-  exchange(copy, 0, at);
+  swap(copy, 0, at);
   return copy;
 }
 
-function exchange(list: CheckedInstance[], a: number, b: number): void {
+function swap(list: CheckedInstance[], a: number, b: number): void {
   const [one, other] = [list[a], list[b]];
   if (one === undefined || other === undefined) return;
   list[a] = other;

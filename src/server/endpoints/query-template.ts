@@ -1,75 +1,82 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { LinearPattern } from "../../lib/util/linear-pattern.ts";
 import type { PreparedQuery } from "../../model/index.ts";
-import { maxTemplateName } from "../limits.ts";
-import { evaluate, type TemplateVariables, textOf } from "../templates/evaluate.ts";
-import { EvaluationFault, type Expression, FormatFault } from "../templates/expression.ts";
-import { type Names, parseTemplate } from "../templates/parse.ts";
+import { MAX_TEMPLATE_NAME_LENGTH } from "../limits.ts";
+import { evaluate, type TemplateVariables, formatTemplateValue } from "../templates/evaluate.ts";
+import { TemplateEvaluationError, type Expression, TemplateSyntaxError } from "../templates/expression.ts";
+import { type TemplateNames, parseTemplate } from "../templates/parse.ts";
 
-type Kept = Omit<PreparedQuery, "createIndex" | "modifyIndex">;
+type QueryDefinition = Omit<PreparedQuery, "createIndex" | "modifyIndex">;
 
-const BAD = "failed compiling template: ";
+const ERROR_PREFIX = "failed compiling template: ";
 
 /**
- * A template made into a query for one name: `${name.full}`, `${name.prefix}`, `${name.suffix}`, `${match(1)}`, `${agent.segment}` and sums of them in all
- * texts of its service. `$$` stands for `$`. Throws `internal` with Consul's words for what is at fault. Consul api-docs, prepared query templates.
+ * Renders a query template for a name. Expands `${name.full}`, `${name.prefix}`, `${name.suffix}`,
+ * `${match(1)}`, `${agent.segment}` and their sums in every string field of the service. `$$` is a
+ * literal `$`. Throws `internal` with Consul's messages.
  */
-export function fillIn<T extends Kept>(query: T, name: string): T {
-  const meaning = meaningOf(query, name);
-  const service = withTexts(query.service, (text, where) => filled(text, where, meaning));
+export function renderQueryTemplate<T extends QueryDefinition>(query: T, name: string): T {
+  const variables = buildVariables(query, name);
+  const service = mapStringFields(query.service, (text, path) => renderField(text, path, variables));
   return { ...query, service: query.template.removeEmptyTags ? { ...service, tags: (service.tags ?? []).filter((tag) => tag !== "") } : service };
 }
 
 type Service = PreparedQuery["service"];
 
-/** The service with each of its texts changed; `where` names it in faults. */
-function withTexts(service: Service, change: (text: string, where: string) => string): Service {
-  const changeAll = (given: readonly string[] | undefined, where: string): readonly string[] | undefined =>
-    given?.map((one, at) => change(one, `${where}[${at}]`));
-  const changeMap = (given: Readonly<Record<string, string>> | undefined, where: string): Readonly<Record<string, string>> | undefined =>
-    given && Object.fromEntries(Object.entries(given).map(([key, value]) => [key, change(value, `${where}[${key}]`)]));
+/**
+ * Applies `transform` to each string field of the service. `path` identifies the field in error
+ * messages.
+ */
+function mapStringFields(service: Service, transform: (text: string, path: string) => string): Service {
+  const mapList = (input: readonly string[] | undefined, path: string): readonly string[] | undefined =>
+    input?.map((one, at) => transform(one, `${path}[${at}]`));
+  const mapRecord = (input: Readonly<Record<string, string>> | undefined, path: string): Readonly<Record<string, string>> | undefined =>
+    input && Object.fromEntries(Object.entries(input).map(([key, value]) => [key, transform(value, `${path}[${key}]`)]));
   return {
     ...service,
-    service: change(service.service, "Service"),
-    failover: { ...service.failover, datacenters: changeAll(service.failover.datacenters, "Failover.Datacenters") },
-    ignoreCheckIds: changeAll(service.ignoreCheckIds, "IgnoreCheckIDs"),
-    near: change(service.near, "Near"),
-    tags: changeAll(service.tags, "Tags"),
-    nodeMeta: changeMap(service.nodeMeta, "NodeMeta"),
-    serviceMeta: changeMap(service.serviceMeta, "ServiceMeta"),
+    service: transform(service.service, "Service"),
+    failover: { ...service.failover, datacenters: mapList(service.failover.datacenters, "Failover.Datacenters") },
+    ignoreCheckIds: mapList(service.ignoreCheckIds, "IgnoreCheckIDs"),
+    near: transform(service.near, "Near"),
+    tags: mapList(service.tags, "Tags"),
+    nodeMeta: mapRecord(service.nodeMeta, "NodeMeta"),
+    serviceMeta: mapRecord(service.serviceMeta, "ServiceMeta"),
   };
 }
 
-/** Throws `internal` with Consul's texts when a template cannot be used: texts that cannot be read first, then the pattern, then what comes of both. */
-export function checkTemplate(query: Kept): void {
+/**
+ * Validates a template: first its syntax, then the regular expression, then a trial rendering.
+ * Throws `internal` with Consul's messages.
+ */
+export function checkTemplate(query: QueryDefinition): void {
   const { type, regexp } = query.template;
   if (type === "") return;
-  if (type !== "name_prefix_match") throw new KvorumError("internal", `${BAD}Bad Template.Type '${type}'`);
-  withTexts(query.service, (text, where) => {
-    if (text.includes("$")) checkFormat(text, where);
+  if (type !== "name_prefix_match") throw new KvorumError("internal", `${ERROR_PREFIX}Bad Template.Type '${type}'`);
+  mapStringFields(query.service, (text, path) => {
+    if (text.includes("$")) checkFormat(text, path);
     return text;
   });
   const fault = LinearPattern.fault(regexp);
-  if (fault !== undefined) throw new KvorumError("internal", `${BAD}Bad Regexp: ${fault}`);
-  fillIn(query, query.name);
+  if (fault !== undefined) throw new KvorumError("internal", `${ERROR_PREFIX}Bad Regexp: ${fault}`);
+  renderQueryTemplate(query, query.name);
 }
 
-function patternOf(regexp: string): LinearPattern {
+function compilePattern(regexp: string): LinearPattern {
   const pattern = LinearPattern.parse(regexp);
-  if (pattern === undefined) throw new KvorumError("internal", `${BAD}Bad Regexp: ${LinearPattern.fault(regexp) ?? ""}`);
+  if (pattern === undefined) throw new KvorumError("internal", `${ERROR_PREFIX}Bad Regexp: ${LinearPattern.fault(regexp) ?? ""}`);
   return pattern;
 }
 
-const NAMES: Names = { variables: new Set(["name.full", "name.prefix", "name.suffix", "agent.segment"]), functions: new Set(["match"]) };
+const NAMES: TemplateNames = { variables: new Set(["name.full", "name.prefix", "name.suffix", "agent.segment"]), functions: new Set(["match"]) };
 
-function meaningOf(query: Kept, name: string): TemplateVariables {
+function buildVariables(query: QueryDefinition, name: string): TemplateVariables {
   const { regexp } = query.template;
-  const groups = regexp === "" || name.length > maxTemplateName ? [] : (patternOf(regexp).exec(name) ?? []);
+  const groups = regexp === "" || name.length > MAX_TEMPLATE_NAME_LENGTH ? [] : (compilePattern(regexp).exec(name) ?? []);
   return {
     variables: new Map([
       ["name.full", name],
       ["name.prefix", query.name],
-      // names are found in any letters, but cut off only in the same ones, as in Consul
+      // As in Consul, lookup is case-insensitive but prefix stripping is case-sensitive.
       ["name.suffix", name.startsWith(query.name) ? name.slice(query.name.length) : name],
       ["agent.segment", ""],
     ]),
@@ -77,30 +84,30 @@ function meaningOf(query: Kept, name: string): TemplateVariables {
   };
 }
 
-function read(given: string, where: string): Expression {
+function parseField(input: string, path: string): Expression {
   try {
-    return parseTemplate(given, NAMES);
+    return parseTemplate(input, NAMES);
   } catch (error) {
-    if (!(error instanceof FormatFault)) throw error;
-    throw new KvorumError("internal", `${BAD}Bad format '${given}' in Service.${where}: parse error: syntax error`, { cause: error });
+    if (!(error instanceof TemplateSyntaxError)) throw error;
+    throw new KvorumError("internal", `${ERROR_PREFIX}Bad format '${input}' in Service.${path}: parse error: syntax error`, { cause: error });
   }
 }
 
-function checkFormat(given: string, where: string): void {
+function checkFormat(input: string, path: string): void {
   try {
-    read(given, where);
+    parseField(input, path);
   } catch (error) {
-    // a name that is not there is told when the template is filled in
-    if (!(error instanceof EvaluationFault)) throw error;
+    // Unknown names are reported when the template is rendered.
+    if (!(error instanceof TemplateEvaluationError)) throw error;
   }
 }
 
-function filled(given: string, where: string, meaning: TemplateVariables): string {
-  if (!given.includes("$")) return given;
+function renderField(input: string, path: string, variables: TemplateVariables): string {
+  if (!input.includes("$")) return input;
   try {
-    return textOf(evaluate(read(given, where), meaning));
+    return formatTemplateValue(evaluate(parseField(input, path), variables));
   } catch (error) {
-    if (!(error instanceof EvaluationFault)) throw error;
-    throw new KvorumError("internal", `${BAD}Bad evaluation for '${given}' in Service.${where}: ${error.message}`, { cause: error });
+    if (!(error instanceof TemplateEvaluationError)) throw error;
+    throw new KvorumError("internal", `${ERROR_PREFIX}Bad evaluation for '${input}' in Service.${path}: ${error.message}`, { cause: error });
   }
 }

@@ -1,14 +1,14 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { RequestOf } from "../../model/index.ts";
-import { done, propose, type ServerContext } from "../context.ts";
+import { unwrapOutcome, propose, type ServerContext } from "../context.ts";
 import { newUuid } from "../uuid.ts";
 import { checkQuery, checkQueryId } from "./query-rules.ts";
 import { checkTemplate } from "./query-template.ts";
 
-/** Consul api-docs, prepared queries. The id is made here. */
+/** Creates a prepared query and returns its generated ID. */
 export async function createQuery(context: ServerContext, { query }: RequestOf<"Query.Create">): Promise<string> {
   if (query.id !== "") throw new KvorumError("internal", "ID must be empty when creating a new prepared query");
-  checkAll(context, query);
+  validateQuery(context, query);
   let id = newUuid(context.platform.random);
   while (context.state.queries.get(id).value !== undefined) id = newUuid(context.platform.random);
   await apply(context, () => propose(context, "query.set", { query: { ...query, id } }));
@@ -16,33 +16,33 @@ export async function createQuery(context: ServerContext, { query }: RequestOf<"
 }
 
 export async function updateQuery(context: ServerContext, { query }: RequestOf<"Query.Update">): Promise<void> {
-  mustExist(context, query.id);
-  checkAll(context, query);
+  requireQuery(context, query.id);
+  validateQuery(context, query);
   await apply(context, () => propose(context, "query.set", { query }));
 }
 
 export async function deleteQuery(context: ServerContext, { id }: RequestOf<"Query.Delete">): Promise<void> {
-  mustExist(context, id);
+  requireQuery(context, id);
   await apply(context, () => propose(context, "query.delete", { id }));
 }
 
-async function apply<T>({ meters, platform: { clock } }: ServerContext, write: () => Promise<Parameters<typeof done<T>>[0]>): Promise<T> {
-  const began = clock.now();
-  const value = done(await write());
-  meters.queryApply.observe(clock.now() - began);
+async function apply<T>({ meters, platform: { clock } }: ServerContext, write: () => Promise<Parameters<typeof unwrapOutcome<T>>[0]>): Promise<T> {
+  const startedAt = clock.now();
+  const value = unwrapOutcome(await write());
+  meters.queryApply.observe(clock.now() - startedAt);
   return value;
 }
 
-/** In Consul's order: what is taken is told before what is wrong with a template. */
-function checkAll({ state }: ServerContext, query: RequestOf<"Query.Create">["query"]): void {
+/** Validates in Consul's order: name conflicts are reported before template errors. */
+function validateQuery({ state }: ServerContext, query: RequestOf<"Query.Create">["query"]): void {
   checkQuery(query);
-  const fault = state.queries.faultOf(query);
-  if (fault !== undefined) throw new KvorumError("internal", fault);
+  const problem = state.queries.faultOf(query);
+  if (problem !== undefined) throw new KvorumError("internal", problem);
   checkTemplate(query);
 }
 
-/** The text is the same for changing and deleting, as in Consul. */
-function mustExist(context: ServerContext, id: string): void {
+/** Throws if the query does not exist. As in Consul, update and delete share the message. */
+function requireQuery(context: ServerContext, id: string): void {
   checkQueryId(id, "Prepared Query lookup failed: ");
   if (context.state.queries.get(id).value === undefined) throw new KvorumError("internal", `Cannot modify non-existent prepared query: '${id}'`);
 }

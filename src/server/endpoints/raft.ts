@@ -1,34 +1,37 @@
 import { passBugs } from "../../lib/util/assert.ts";
 import type { EntryTrace, RaftServerState, RequestOf, ServerStats } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
-import { maxTraceWaitMs } from "../limits.ts";
+import { MAX_TRACE_WAIT_MS } from "../limits.ts";
 import { serverStats } from "./status.ts";
 
-/** Asks every server of the cluster how far it is. */
+/** Fetches the Raft status of every server in the cluster. */
 export async function raftServers(context: ServerContext): Promise<readonly RaftServerState[]> {
   const { raft, settings } = context;
   const { servers } = raft.status().configuration;
   return Promise.all(
     servers.map(async ({ id, name, address, suffrage }) => {
-      const stats = id === settings.id ? serverStats(context) : await statsOf(context, { id, address });
+      const stats = id === settings.id ? serverStats(context) : await tryFetchStats(context, { id, address });
       return { id, name, address, voter: suffrage === "voter", stats };
     }),
   );
 }
 
-async function statsOf({ rpc }: ServerContext, server: Parameters<ServerContext["rpc"]["call"]>[0]): Promise<ServerStats | undefined> {
+async function tryFetchStats({ rpc }: ServerContext, server: Parameters<ServerContext["rpc"]["call"]>[0]): Promise<ServerStats | undefined> {
   try {
     return await rpc.call(server, "Status.Server", {});
   } catch (error) {
     passBugs(error);
-    return undefined; // that it does not answer is what is told
+    return undefined; // reported as unreachable
   }
 }
 
-/** Only the leader sees the whole way: another server asks it. */
+/**
+ * Traces the next log entry. Followers forward the request, because only the leader observes the
+ * whole replication.
+ */
 export async function traceEntry(context: ServerContext, request: RequestOf<"Operator.RaftTrace">): Promise<EntryTrace | undefined> {
   const { leadership, rpc, raft, settings, platform } = context;
-  const waitMs = Math.min(request.waitMs, maxTraceWaitMs);
+  const waitMs = Math.min(request.waitMs, MAX_TRACE_WAIT_MS);
   const { leader } = leadership.view;
   if (!leadership.isLeader)
     return leader === undefined || leader.id === settings.id ? undefined : rpc.call(leader, "Operator.RaftTrace", { ...request, waitMs });

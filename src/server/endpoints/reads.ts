@@ -18,35 +18,41 @@ import { sortedByDistance } from "../near.ts";
 import type { Indexed, StateStore, VisibleRange, WatchSet } from "../state/index.ts";
 import { readAcl, readOwnToken } from "./acl/read.ts";
 import { readGrants } from "./acl/resolve.ts";
-import { joinVersion } from "./node-tokens.ts";
-import { foundBy, queryNotFound, resolveQuery } from "./query-resolve.ts";
+import { readJoinVersion } from "./node-tokens.ts";
+import { findQueryResults, queryNotFoundError, resolveQuery } from "./query-resolve.ts";
 import { checkQueryId } from "./query-rules.ts";
-import { settleTxn } from "./registration.ts";
+import { normalizeTxn } from "./registration.ts";
 import { checkTxnReadSize } from "./txn-size.ts";
 
-/** The methods that read the replicated state and tell an index. */
+/** The methods that read replicated state and return an index. */
 export type ReadMethodName = MethodsBy<"state">;
 export type ValueOf<M extends ReadMethodName> = ResponseOf<M> extends Read<infer V> ? V : never;
-/** `requester` is there under access control, for reads that stop at a limit. Every answer passes its gate afterwards. */
+/**
+ * `requester` is set when ACLs are enabled, so that paginated reads can skip hidden rows. The ACL
+ * filter still runs on every response.
+ */
 type Reader<M extends ReadMethodName> = (state: StateStore, request: RequestOf<M>, watch?: WatchSet, requester?: Requester) => Indexed<ValueOf<M>>;
 
-/** How each read is answered from the state at hand; who may answer, and when, is `reads.ts`. */
-export const READS: { readonly [M in ReadMethodName]: Reader<M> } = {
+/**
+ * The handlers that evaluate each read against local state. Consistency and blocking are handled in
+ * `../reads.ts`.
+ */
+export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "KV.Get": (state, { key }, watch) => state.kv.get(key, watch),
-  "KV.List": (state, { prefix, range }, watch, requester) => state.kv.list(prefix, watch, range && visibleTo(requester, range)),
-  "KV.Keys": (state, { prefix, separator, range }, watch, requester) => state.kv.keys(prefix, separator, watch, range && visibleTo(requester, range)),
+  "KV.List": (state, { prefix, range }, watch, requester) => state.kv.list(prefix, watch, range && withAclFilter(requester, range)),
+  "KV.Keys": (state, { prefix, separator, range }, watch, requester) => state.kv.keys(prefix, separator, watch, range && withAclFilter(requester, range)),
   "Session.Get": (state, { id }, watch) => state.sessions.get(id, watch),
   "Session.List": (state, _request, watch) => state.sessions.list(watch),
   "Session.Node": (state, { node }, watch) => state.sessions.node(node, watch),
   "Txn.Read": (state, { ops }) => readTxn(state, ops),
-  "Catalog.Nodes": (state, { nodeMeta, near }, watch) => nearest(state, near, state.catalog.nodes(nodeMeta, watch), ({ node }) => node),
+  "Catalog.Nodes": (state, { nodeMeta, near }, watch) => sortIfNear(state, near, state.catalog.nodes(nodeMeta, watch), ({ node }) => node),
   "Catalog.Services": (state, { nodeMeta }, watch) => state.catalog.services(nodeMeta, watch),
-  "Catalog.ServiceNodes": (state, request, watch) => nearest(state, request.near, state.catalog.serviceNodes(request, watch), nodeName),
+  "Catalog.ServiceNodes": (state, request, watch) => sortIfNear(state, request.near, state.catalog.serviceNodes(request, watch), nodeName),
   "Catalog.NodeServices": (state, { node }, watch) => state.catalog.nodeServices(node, watch),
   "Health.Node": (state, { node }, watch) => state.health.node(node, watch),
-  "Health.Checks": (state, { service, nodeMeta, near }, watch) => nearest(state, near, state.health.checks(service, nodeMeta, watch), ({ node }) => node),
-  "Health.State": (state, { state: wanted, nodeMeta, near }, watch) => nearest(state, near, state.health.state(wanted, nodeMeta, watch), ({ node }) => node),
-  "Health.ServiceNodes": (state, request, watch) => nearest(state, request.near, state.health.serviceNodes(request, watch), nodeName),
+  "Health.Checks": (state, { service, nodeMeta, near }, watch) => sortIfNear(state, near, state.health.checks(service, nodeMeta, watch), ({ node }) => node),
+  "Health.State": (state, { state: wanted, nodeMeta, near }, watch) => sortIfNear(state, near, state.health.state(wanted, nodeMeta, watch), ({ node }) => node),
+  "Health.ServiceNodes": (state, request, watch) => sortIfNear(state, request.near, state.health.serviceNodes(request, watch), nodeName),
   "Health.Instances": (state, { nodeMeta }, watch) => allInstances(state.dump.instances(nodeMeta, watch)),
   "Internal.Nodes": (state, _request, watch) => state.dump.nodes(watch),
   "Internal.Node": (state, { node }, watch) => state.dump.node(node, watch),
@@ -70,27 +76,27 @@ export const READS: { readonly [M in ReadMethodName]: Reader<M> } = {
     // A swarm that is still being created will be restricted.
     return { index, value: cluster === undefined || cluster.restricted === true };
   },
-  "Swarm.JoinVersion": (state, { nodeId }, watch) => joinVersion(state, nodeId, watch),
-  "Swarm.Networks": (state, { nodeId }, watch) => state.swarm.networksOf(nodeId, watch),
+  "Swarm.JoinVersion": (state, { nodeId }, watch) => readJoinVersion(state, nodeId, watch),
+  "Swarm.Networks": (state, { nodeId }, watch) => state.swarm.nodeNetworks(nodeId, watch),
   "Swarm.Services": (state, { indexOnly }, watch) => state.swarm.list("services", watch, indexOnly),
   "Swarm.Tasks": (state, { indexOnly }, watch) => state.swarm.list("tasks", watch, indexOnly),
   "Swarm.Nodes": (state, { indexOnly }, watch) => state.swarm.list("nodes", watch, indexOnly),
   "Query.Get": (state, { id }, watch) => {
     checkQueryId(id);
     const { index, value } = state.queries.get(id, watch);
-    if (value === undefined) throw queryNotFound();
+    if (value === undefined) throw queryNotFoundError();
     return { index, value };
   },
   "Query.List": (state, _request, watch) => state.queries.list(watch),
   "Query.Resolve": (state, request) => resolveQuery(state, request),
-  "Query.Instances": (state, { query, connect }) => ({ index: 1, value: foundBy(state, query, connect) }),
+  "Query.Instances": (state, { query, connect }) => ({ index: 1, value: findQueryResults(state, query, connect) }),
 };
 
-function nearest<T>(state: StateStore, near: string, found: Indexed<readonly T[]>, nodeOf: (item: T) => string): Indexed<readonly T[]> {
-  return near === "" ? found : { ...found, value: sortedByDistance(state, near, found.value, nodeOf) };
+function sortIfNear<T>(state: StateStore, near: string, found: Indexed<readonly T[]>, getNodeName: (item: T) => string): Indexed<readonly T[]> {
+  return near === "" ? found : { ...found, value: sortedByDistance(state, near, found.value, getNodeName) };
 }
 
-/** Before `select.ts` has cut a page out of them. */
+/** Wraps all instances in a single page, which `select.ts` paginates. */
 function allInstances({ index, value }: Indexed<readonly CheckedInstance[]>): Indexed<InstancePage> {
   return { index, value: { instances: value, total: value.length, next: "" } };
 }
@@ -101,14 +107,14 @@ function nodeName({ node }: { readonly node: CatalogNode }): string {
 
 function readTxn(state: StateStore, ops: readonly TxnOp[]): Indexed<TxnAnswer> {
   checkTxnReadSize(state, ops);
-  const { errors } = settleTxn(ops);
+  const { errors } = normalizeTxn(ops);
   return errors.length === 0 ? state.readTxn(ops) : { ...state.readTxn([]), value: { results: [], errors } };
 }
 
 export function isRead(method: MethodName): method is ReadMethodName {
-  return Object.hasOwn(READS, method);
+  return Object.hasOwn(READ_HANDLERS, method);
 }
 
-function visibleTo(requester: Requester | undefined, range: KeyRange): VisibleRange {
+function withAclFilter(requester: Requester | undefined, range: KeyRange): VisibleRange {
   return { ...range, isVisible: (name) => requester?.may.allows("key", name, "read") ?? true };
 }

@@ -1,25 +1,28 @@
 import { DurationError, formatDurationMs, parseDuration } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { RequestOf, Session, SessionBehavior } from "../../model/index.ts";
-import { done, propose, type ServerContext } from "../context.ts";
+import { unwrapOutcome, propose, type ServerContext } from "../context.ts";
 import type { SessionTimers } from "../leader/session-ttl.ts";
-import { sessionTtlMaxMs } from "../limits.ts";
+import { MAX_SESSION_TTL_MS } from "../limits.ts";
 import { newUuid } from "../uuid.ts";
 
-/** Consul api-docs, sessions: the id is made here, the TTL and the behaviour are checked with Consul's texts. */
+/**
+ * Creates a session and returns its generated ID. Validation errors for the TTL and behavior match
+ * Consul's.
+ */
 export async function createSession(context: ServerContext, { session }: RequestOf<"Session.Create">): Promise<string> {
   if (session.node === "") throw new KvorumError("internal", "Must provide Node");
-  const behavior = behaviorOf(session.behavior);
+  const behavior = parseBehavior(session.behavior);
   checkTtl(session.ttl, context.settings.sessionTtlMinMs);
-  const created = { ...session, id: freshId(context), behavior };
+  const created = { ...session, id: generateSessionId(context), behavior };
   const { clock } = context.platform;
-  const began = clock.now();
-  const id = done(await propose(context, "session.create", { session: created }));
-  context.meters.sessionApply.observe(clock.now() - began);
+  const startedAt = clock.now();
+  const id = unwrapOutcome(await propose(context, "session.create", { session: created }));
+  context.meters.sessionApply.observe(clock.now() - startedAt);
   return id;
 }
 
-function behaviorOf(text: string): SessionBehavior {
+function parseBehavior(text: string): SessionBehavior {
   if (text === "" || text === "release") return "release";
   if (text === "delete") return "delete";
   throw new KvorumError("internal", `Invalid Behavior setting '${text}'`);
@@ -30,26 +33,30 @@ export async function destroySession(context: ServerContext, { id }: RequestOf<"
   // A malformed id is an error; an unknown one is not.
   context.state.sessions.get(id);
   const { clock } = context.platform;
-  const began = clock.now();
-  done(await propose(context, "session.destroy", { id }));
-  context.meters.sessionApply.observe(clock.now() - began);
+  const startedAt = clock.now();
+  unwrapOutcome(await propose(context, "session.destroy", { id }));
+  context.meters.sessionApply.observe(clock.now() - startedAt);
 }
 
-/** Moves no index: the time a session has left is known to the leader alone. One that is being ended already cannot be saved any more. */
+/**
+ * Resets a session's TTL. Does not write to the log, because only the leader tracks TTLs. A session
+ * that is already being destroyed cannot be renewed.
+ */
 export async function renewSession(context: ServerContext, timers: SessionTimers, { id }: RequestOf<"Session.Renew">): Promise<Session | undefined> {
-  const began = context.platform.clock.now();
+  const startedAt = context.platform.clock.now();
   do {
-    await timers.ended(id);
-    // Looked at last: a leader that was deposed, perhaps with that end on its way, must not promise time that the new one does not give.
+    await timers.waitForPendingDestroy(id);
+    // Confirm leadership last. A deposed leader must not grant a renewal that the new leader does
+    // not know about, possibly while the session's destruction is in flight.
     if (!context.raft.holdsLease()) await context.raft.readBarrier();
   } while (timers.isEnding(id));
   const session = context.state.sessions.get(id).value;
   if (session !== undefined) timers.reset(session);
-  context.meters.sessionRenew.observe(context.platform.clock.now() - began);
+  context.meters.sessionRenew.observe(context.platform.clock.now() - startedAt);
   return session;
 }
 
-function checkTtl(ttl: string, leastMs: number): void {
+function checkTtl(ttl: string, minMs: number): void {
   if (ttl === "") return;
   let ns: bigint;
   try {
@@ -58,12 +65,12 @@ function checkTtl(ttl: string, leastMs: number): void {
     if (!(error instanceof DurationError)) throw error;
     throw new KvorumError("internal", `Session TTL '${ttl}' invalid: ${error.message}`, { cause: error });
   }
-  const least = BigInt(leastMs) * 1_000_000n;
-  if (ns === 0n || (ns >= least && ns <= BigInt(sessionTtlMaxMs) * 1_000_000n)) return;
-  throw new KvorumError("internal", `Invalid Session TTL '${ns}', must be between [${formatDurationMs(leastMs)}=${formatDurationMs(sessionTtlMaxMs)}]`);
+  const minNs = BigInt(minMs) * 1_000_000n;
+  if (ns === 0n || (ns >= minNs && ns <= BigInt(MAX_SESSION_TTL_MS) * 1_000_000n)) return;
+  throw new KvorumError("internal", `Invalid Session TTL '${ns}', must be between [${formatDurationMs(minMs)}=${formatDurationMs(MAX_SESSION_TTL_MS)}]`);
 }
 
-function freshId(context: ServerContext): string {
+function generateSessionId(context: ServerContext): string {
   for (;;) {
     const id = newUuid(context.platform.random);
     if (context.state.sessions.get(id).value === undefined) return id;

@@ -4,33 +4,36 @@ import { ByteCollector } from "../../lib/util/byte-collector.ts";
 import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import { asIndex, asTerm } from "../../lib/util/ids.ts";
 import type { Streams } from "../../model/index.ts";
-import { done, propose, type ServerContext } from "../context.ts";
-import type { Duties } from "../leader/duties.ts";
-import { restoreAhead, restorePieceBytes } from "../limits.ts";
-import type { Reads } from "../reads.ts";
-import { readArchive, refuseForeignState, writeArchive } from "../snapshot-archive/index.ts";
+import { unwrapOutcome, propose, type ServerContext } from "../context.ts";
+import type { LeaderTaskRunner } from "../leader/tasks.ts";
+import { MAX_RESTORE_CHUNKS_IN_FLIGHT, RESTORE_CHUNK_BYTES } from "../limits.ts";
+import type { ReadRouter } from "../reads.ts";
+import { readArchive, checkStateFormat, writeArchive } from "../snapshot-archive/index.ts";
 import { KEEP_MEMBERSHIP_VERSION, type StateSnapshot } from "../state/index.ts";
 import { newUuid } from "../uuid.ts";
 import { checkRestorable } from "./restore-version.ts";
 
-/** The whole state out and in. Consul api-docs, snapshots. */
-export class Snapshots {
+/** Saves and restores snapshots of the entire state. */
+export class SnapshotEndpoint {
   readonly #context: ServerContext;
-  readonly #duties: Duties;
-  readonly #reads: Reads;
-  readonly #spoolFolder: string;
+  readonly #duties: LeaderTaskRunner;
+  readonly #reads: ReadRouter;
+  readonly #spoolDirectory: string;
 
-  constructor({ context, duties }: { readonly context: ServerContext; readonly duties: Duties }, reads: Reads, spoolFolder: string) {
+  constructor({ context, duties }: { readonly context: ServerContext; readonly duties: LeaderTaskRunner }, reads: ReadRouter, spoolDirectory: string) {
     this.#context = context;
     this.#duties = duties;
     this.#reads = reads;
-    this.#spoolFolder = spoolFolder;
+    this.#spoolDirectory = spoolDirectory;
   }
 
-  /** As of now, in an archive that is made while it is read. Walked twice: an archive says first how large its content is. */
+  /**
+   * Streams an archive of the current state. Iterates over the snapshot twice, because the archive
+   * header contains the content size.
+   */
   async save({ options }: Streams["Snapshot.Save"]["request"]): Promise<Streams["Snapshot.Save"]["response"]> {
     this.#context.access.checkSnapshots(options.token);
-    if (options.consistency !== "stale") await this.#reads.asLeader(true);
+    if (options.consistency !== "stale") await this.#reads.confirmLeadership(true);
     const { raft, state, platform, logger } = this.#context;
     const { configuration, configurationIndex, term } = raft.status();
     const index = state.lastIndex;
@@ -38,11 +41,11 @@ export class Snapshots {
     const snapshot = state.snapshot();
     try {
       let sizeBytes = 0;
-      for await (const chunk of inTurns(snapshot, platform.clock)) sizeBytes += chunk.byteLength;
+      for await (const chunk of chunksWithYield(snapshot, platform.clock)) sizeBytes += chunk.byteLength;
       logger.info("Saving a snapshot", { index, bytes: sizeBytes });
       const meta = { index: asIndex(index), term: asTerm(term), configuration, configurationIndex };
       const id = `${term}-${index}-${Math.floor(platform.clock.wall())}`;
-      const chunks = releasing(writeArchive({ meta, id, sizeBytes, chunks: inTurns(snapshot, platform.clock) }), snapshot);
+      const chunks = releaseWhenDone(writeArchive({ meta, id, sizeBytes, chunks: chunksWithYield(snapshot, platform.clock) }), snapshot);
       return { meta: { index, lastContactMs, knownLeader }, chunks };
     } catch (error) {
       snapshot.release();
@@ -51,44 +54,46 @@ export class Snapshots {
   }
 
   /**
-   * Verifies the archive to its end, then brings it through the log in pieces, which every server puts together beside its
-   * state and swaps in at one and the same index: nothing can be half restored, whoever fails meanwhile. Writes that come in between
-   * are overwritten. The cluster keeps its membership (see `keepMembership`). Resolves when a
-   * quorum has the new state and the leader's duties have restarted on it.
+   * Verifies the whole archive, then replicates it through the log in chunks. Each server assembles
+   * the new state separately and swaps it in at the same index, so the restore is atomic even if a
+   * server fails. Concurrent writes are overwritten. The cluster keeps its membership (see
+   * `keepMembership`). Resolves when a quorum has the new state and the leader loops have
+   * restarted.
    */
   async restore({ body, options }: Streams["Snapshot.Restore"]["request"]): Promise<void> {
     this.#context.access.checkSnapshots(options.token);
-    await this.#reads.asLeader(true);
+    await this.#reads.confirmLeadership(true);
     const { platform, logger, access } = this.#context;
     const tokenId = access.settings.enabled ? (access.tokens.token(options.token)?.id ?? "") : "";
     const id = newUuid(platform.random);
-    await platform.files.makeFolder(this.#spoolFolder);
-    await using archive = await readArchive(body, { files: platform.files, spoolPath: `${this.#spoolFolder}/restore-${id}` });
-    refuseForeignState(archive.header);
+    await platform.files.makeFolder(this.#spoolDirectory);
+    await using archive = await readArchive(body, { files: platform.files, spoolPath: `${this.#spoolDirectory}/restore-${id}` });
+    checkStateFormat(archive.header);
     await checkRestorable(this.#context, archive);
     logger.warn("Restoring a snapshot", { id: archive.header.id, index: archive.header.index, bytes: archive.header.sizeBytes });
-    await this.#bring(id, archive.chunks(), tokenId);
+    await this.#replicate(id, archive.chunks(), tokenId);
     await this.#duties.started;
     logger.info("Snapshot restored", { id: archive.header.id });
   }
 
-  async #bring(id: string, chunks: AsyncIterable<Uint8Array>, tokenId: string): Promise<void> {
+  async #replicate(id: string, chunks: AsyncIterable<Uint8Array>, tokenId: string): Promise<void> {
     try {
-      done(await propose(this.#context, "restore", { step: "begin", id }));
-      const under: Promise<void>[] = [];
+      unwrapOutcome(await propose(this.#context, "restore", { step: "begin", id }));
+      const inFlight: Promise<void>[] = [];
       let number = 0;
-      for await (const bytes of inPieces(chunks)) {
-        const piece = propose(this.#context, "restore", { step: "chunk", id, number, bytes }).then((outcome) => void done(outcome));
-        // A failure is met when its turn comes; until then it must not count as unhandled.
-        piece.catch(() => undefined);
-        under.push(piece);
+      for await (const bytes of splitIntoEntries(chunks)) {
+        const proposal = propose(this.#context, "restore", { step: "chunk", id, number, bytes }).then((outcome) => void unwrapOutcome(outcome));
+        // The promise is awaited later. Prevent an unhandled rejection until then.
+        proposal.catch(() => undefined);
+        inFlight.push(proposal);
         number++;
-        if (under.length >= restoreAhead) await under.shift();
+        if (inFlight.length >= MAX_RESTORE_CHUNKS_IN_FLIGHT) await inFlight.shift();
       }
-      await Promise.all(under);
-      done(await propose(this.#context, "restore", { step: "commit", id, chunks: number, ...this.#commitOptions(tokenId) }));
+      await Promise.all(inFlight);
+      unwrapOutcome(await propose(this.#context, "restore", { step: "commit", id, chunks: number, ...this.#commitOptions(tokenId) }));
     } catch (error) {
-      await propose(this.#context, "restore", { step: "abort", id }).catch(() => undefined); // the next leader ends it, then
+      // on failure, the next leader aborts it
+      await propose(this.#context, "restore", { step: "abort", id }).catch(() => undefined);
       throw error instanceof KvorumError && error.code === "not-leader"
         ? new KvorumError("leadership-lost", `Restore was interrupted: ${error.message}`)
         : error;
@@ -110,42 +115,42 @@ export class Snapshots {
   }
 }
 
-/** A leader that fails leaves its restore half done: the next one forgets it. */
-export async function endAbandonedRestore(context: ServerContext): Promise<void> {
+/** Aborts a restore that a previous leader left incomplete. */
+export async function abortAbandonedRestore(context: ServerContext): Promise<void> {
   const id = context.state.restoring;
   if (id === undefined) return;
-  context.logger.warn("Finishing a restore that a former leader left incomplete", { id });
+  context.logger.warn("Aborting a restore that a previous leader left incomplete", { id });
   try {
     await propose(context, "restore", { step: "abort", id });
   } catch (error) {
     passBugs(error);
-    context.logger.warn("Restore not finished", { error: messageOf(error) });
+    context.logger.warn("Failed to abort the incomplete restore", { error: messageOf(error) });
   }
 }
 
-/** Chunk by chunk, and others have their turn in between. */
-async function* inTurns(snapshot: StateSnapshot, clock: Clock): AsyncGenerator<Uint8Array> {
+/** Yields the snapshot's chunks, returning to the event loop after each. */
+async function* chunksWithYield(snapshot: StateSnapshot, clock: Clock): AsyncGenerator<Uint8Array> {
   for (const chunk of snapshot.chunks()) {
     yield chunk;
     await new Promise<void>((resolve) => clock.soon(resolve));
   }
 }
 
-/** The same bytes in pieces that fit one log entry each. */
-async function* inPieces(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const gathered = new ByteCollector();
+/** Re-chunks a byte stream so that each chunk fits in one log entry. */
+async function* splitIntoEntries(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const collector = new ByteCollector();
   for await (const chunk of chunks) {
     for (let at = 0; at < chunk.byteLength; ) {
-      const part = chunk.subarray(at, at + restorePieceBytes - gathered.size);
-      gathered.add(part);
+      const part = chunk.subarray(at, at + RESTORE_CHUNK_BYTES - collector.size);
+      collector.add(part);
       at += part.byteLength;
-      if (gathered.size === restorePieceBytes) yield gathered.take();
+      if (collector.size === RESTORE_CHUNK_BYTES) yield collector.take();
     }
   }
-  if (gathered.size > 0) yield gathered.take();
+  if (collector.size > 0) yield collector.take();
 }
 
-async function* releasing(chunks: AsyncIterable<Uint8Array>, snapshot: StateSnapshot): AsyncGenerator<Uint8Array> {
+async function* releaseWhenDone(chunks: AsyncIterable<Uint8Array>, snapshot: StateSnapshot): AsyncGenerator<Uint8Array> {
   try {
     yield* chunks;
   } finally {

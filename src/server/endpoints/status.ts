@@ -2,7 +2,7 @@ import type { ServerStats } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { LOG_VERSION } from "../state/index.ts";
 
-/** `ip:port` of the leader; empty when none is known. Consul api-docs, status. */
+/** Returns the leader's `ip:port`, or an empty string if there is no known leader. */
 export function statusLeader(context: ServerContext): string {
   return context.leadership.view.leader?.address ?? "";
 }
@@ -14,7 +14,7 @@ export function statusPeers(context: ServerContext): readonly string[] {
     .map((server) => server.address);
 }
 
-/** How this server is, told to autopilot and to whoever adds it to a cluster. */
+/** Returns this server's status, for autopilot and for a leader that is about to add it. */
 export function serverStats(context: ServerContext): ServerStats {
   const status = context.raft.status();
   const { settings, rpc } = context;

@@ -5,20 +5,20 @@ import { readJournal } from "../journal.ts";
 import type { AclReplicator } from "../leader/acl-replication.ts";
 import type { Autopilot } from "../leader/autopilot.ts";
 import type { CoordinateBatch } from "../leader/coordinate-batch.ts";
-import type { Duties } from "../leader/duties.ts";
+import type { LeaderTaskRunner } from "../leader/tasks.ts";
 import type { SessionTimers } from "../leader/session-ttl.ts";
-import type { OrchestratorPort } from "../orchestrator-port.ts";
+import type { OrchestratorService } from "../orchestrator-service.ts";
 import { upgradeRequiredError } from "../state/index.ts";
-import { bootstrap } from "./acl/bootstrap.ts";
-import { introduce } from "./acl/introduce.ts";
+import { bootstrapAcl } from "./acl/bootstrap.ts";
+import { authorizeAutoConfig } from "./acl/introduce.ts";
 import { login, logout } from "./acl/login.ts";
-import { deletesInPrimary, toOwn, writesToPrimary } from "./acl/primary.ts";
+import { deletesInPrimary, withoutDatacenter, writesToPrimary } from "./acl/primary.ts";
 import { deleteAcl, writeAcl } from "./acl/table.ts";
 import { deregister, register } from "./catalog.ts";
 import { updateCoordinate } from "./coordinate.ts";
 import { applyKv, applyTxn } from "./kv.ts";
-import { validAdmission, validReport } from "./node-input.ts";
-import { renewNodeToken, withAccess } from "./node-tokens.ts";
+import { validateAdmission, validateNodeReport } from "./node-input.ts";
+import { renewNodeToken, attachNodeToken } from "./node-tokens.ts";
 import { addPeer, raftConfiguration, removePeer, setAutopilot, transferLeader } from "./operator.ts";
 import { fireEvent } from "./pools.ts";
 import { createQuery, deleteQuery, updateQuery } from "./query.ts";
@@ -26,22 +26,25 @@ import { raftServers, traceEntry } from "./raft.ts";
 import { createSession, destroySession, renewSession } from "./session.ts";
 import { serverStats, statusLeader, statusPeers } from "./status.ts";
 
-/** What the server that is asked answers by itself; `Query.Execute`, which is made of reads, has a place of its own. */
+/**
+ * Methods that the receiving server handles without forwarding. `Query.Execute` is composed of
+ * reads and is handled separately.
+ */
 export type LocalMethodName = Exclude<MethodsBy<"asked">, "Query.Execute">;
 export type LeaderMethodName = MethodsBy<"leader">;
 
-export interface LeaderParts {
+export interface LeaderDeps {
   readonly context: ServerContext;
-  readonly duties: Duties;
+  readonly duties: LeaderTaskRunner;
   readonly timers: SessionTimers;
   readonly autopilot: Autopilot;
   readonly coordinates: CoordinateBatch;
   readonly replicator: AclReplicator;
-  /** None where this server was started without one. */
-  readonly orchestrator: OrchestratorPort | undefined;
+  /** Undefined if the server was started without an orchestrator. */
+  readonly orchestrator: OrchestratorService | undefined;
 }
 
-export const LOCAL: { readonly [M in LocalMethodName]: (context: ServerContext, request: RequestOf<M>) => ResponseOf<M> | Promise<ResponseOf<M>> } = {
+export const LOCAL_HANDLERS: { readonly [M in LocalMethodName]: (context: ServerContext, request: RequestOf<M>) => ResponseOf<M> | Promise<ResponseOf<M>> } = {
   "Catalog.Datacenters": ({ pools }) => pools.datacenters(),
   "Coordinate.Datacenters": ({ pools }) => pools.datacenterCoordinates(),
   "Event.Fire": fireEvent,
@@ -52,12 +55,12 @@ export const LOCAL: { readonly [M in LocalMethodName]: (context: ServerContext, 
   "Status.Leader": statusLeader,
   "Status.Peers": statusPeers,
   "Status.Server": serverStats,
-  "Status.Pledge": ({ promises }, request) => promises.ask(request),
+  "Status.Pledge": ({ promises }, request) => promises.requestPromise(request),
 };
 
-export type LeaderEndpoint<M extends LeaderMethodName> = (parts: LeaderParts, request: RequestOf<M>) => ResponseOf<M> | Promise<ResponseOf<M>>;
+export type LeaderEndpoint<M extends LeaderMethodName> = (deps: LeaderDeps, request: RequestOf<M>) => ResponseOf<M> | Promise<ResponseOf<M>>;
 
-export const ON_LEADER: { readonly [M in LeaderMethodName]: LeaderEndpoint<M> } = {
+export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint<M> } = {
   "KV.Apply": ({ context }, request) => applyKv(context, request),
   "Txn.Apply": ({ context }, request) => applyTxn(context, request),
   "Session.Create": ({ context }, request) => createSession(context, request),
@@ -70,28 +73,28 @@ export const ON_LEADER: { readonly [M in LeaderMethodName]: LeaderEndpoint<M> } 
   "Query.Update": ({ context }, request) => updateQuery(context, request),
   "Query.Delete": ({ context }, request) => deleteQuery(context, request),
   "Acl.Write": async ({ context, replicator }, request) =>
-    writesToPrimary(context, request) ? (replicator.primary?.call("Acl.Write", toOwn(request)) ?? writeAcl(context, request)) : writeAcl(context, request),
+    writesToPrimary(context, request) ? (replicator.primary?.call("Acl.Write", withoutDatacenter(request)) ?? writeAcl(context, request)) : writeAcl(context, request),
   "Acl.Delete": async ({ context, replicator }, request) =>
-    deletesInPrimary(context, request) ? (replicator.primary?.call("Acl.Delete", toOwn(request)) ?? deleteAcl(context, request)) : deleteAcl(context, request),
+    deletesInPrimary(context, request) ? (replicator.primary?.call("Acl.Delete", withoutDatacenter(request)) ?? deleteAcl(context, request)) : deleteAcl(context, request),
   "Acl.Replication": ({ replicator }) => replicator.status,
-  "Acl.Bootstrap": async ({ context, replicator }, request) => replicator.primary?.call("Acl.Bootstrap", toOwn(request)) ?? bootstrap(context),
-  "Acl.Introduce": ({ context }, request) => introduce(context, request),
+  "Acl.Bootstrap": async ({ context, replicator }, request) => replicator.primary?.call("Acl.Bootstrap", withoutDatacenter(request)) ?? bootstrapAcl(context),
+  "Acl.Introduce": ({ context }, request) => authorizeAutoConfig(context, request),
   "Acl.Login": ({ context }, request) => login(context, request),
   "Acl.Logout": ({ context }, request) => logout(context, request),
-  "Swarm.Request": (parts, { request, options }) => orchestratorOf(parts).request(request, () => parts.context.access.checkHost(options.token)),
-  "Swarm.Report": (parts, { report }) => orchestratorOf(parts).report(validReport(report)),
-  "Swarm.Admit": async (parts, { admission }) => {
-    const admitted = await orchestratorOf(parts).admit(validAdmission(admission));
-    return admission.secret === "" ? admitted : withAccess(parts.context, admitted);
+  "Swarm.Request": (deps, { request, options }) => requireOrchestrator(deps).request(request, () => deps.context.access.checkHost(options.token)),
+  "Swarm.Report": (deps, { report }) => requireOrchestrator(deps).report(validateNodeReport(report)),
+  "Swarm.Admit": async (deps, { admission }) => {
+    const admitted = await requireOrchestrator(deps).admit(validateAdmission(admission));
+    return admission.secret === "" ? admitted : attachNodeToken(deps.context, admitted);
   },
   "Swarm.RenewToken": ({ context }, request) => renewNodeToken(context, request),
-  "Swarm.TellLogs": async (parts, { session, pieces }) => ({ isWanted: await orchestratorOf(parts).tellLogs(session, pieces) }),
-  "Swarm.TakeLogs": (parts, request) => orchestratorOf(parts).takeLogs(request),
-  "Swarm.Attach": async (parts, request) => ({ address: await orchestratorOf(parts).attach(request) }),
-  "Swarm.NameAttached": (parts, request) => orchestratorOf(parts).nameAttached(request),
-  "Swarm.Detach": (parts, request) => orchestratorOf(parts).detach(request),
-  "Swarm.Traffic": (parts, request) => orchestratorOf(parts).traffic(request),
-  "Swarm.Retire": (parts, request) => orchestratorOf(parts).retire(request),
+  "Swarm.TellLogs": async (deps, { session, pieces }) => ({ isWanted: await requireOrchestrator(deps).publishLogs(session, pieces) }),
+  "Swarm.TakeLogs": (deps, request) => requireOrchestrator(deps).takeLogs(request),
+  "Swarm.Attach": async (deps, request) => ({ address: await requireOrchestrator(deps).attach(request) }),
+  "Swarm.NameAttached": (deps, request) => requireOrchestrator(deps).nameAttached(request),
+  "Swarm.Detach": (deps, request) => requireOrchestrator(deps).detach(request),
+  "Swarm.Traffic": (deps, request) => requireOrchestrator(deps).traffic(request),
+  "Swarm.Retire": (deps, request) => requireOrchestrator(deps).retire(request),
   "Operator.RaftConfiguration": ({ context }) => raftConfiguration(context),
   "Operator.RaftRemovePeer": ({ context }, request) => removePeer(context, request),
   "Operator.RaftAddPeer": ({ context }, request) => addPeer(context, request),
@@ -101,11 +104,11 @@ export const ON_LEADER: { readonly [M in LeaderMethodName]: LeaderEndpoint<M> } 
   "Operator.AutopilotHealth": ({ autopilot }) => autopilot.health(),
 };
 
-export function isLocal(method: MethodName): method is LocalMethodName {
-  return Object.hasOwn(LOCAL, method);
+export function isLocalMethod(method: MethodName): method is LocalMethodName {
+  return Object.hasOwn(LOCAL_HANDLERS, method);
 }
 
-function orchestratorOf({ context, orchestrator }: LeaderParts): OrchestratorPort {
+function requireOrchestrator({ context, orchestrator }: LeaderDeps): OrchestratorService {
   if (orchestrator === undefined) throw new KvorumError("internal", "This server runs no orchestrator");
   const { common, negotiation } = context.logVersions;
   if (common < 1 && negotiation === undefined) throw upgradeRequiredError("the orchestrator");

@@ -1,20 +1,20 @@
 import type { Happening, JournalEvent, JournalPage, JournalRequest } from "../../model/index.ts";
 import { KeyRing } from "./key-ring.ts";
-import { LANE_EVENTS, VALUE_BYTES } from "./limits.ts";
+import { MAX_BUFFER_EVENTS, MAX_BUFFER_BYTES } from "./limits.ts";
 import { Ring } from "./ring.ts";
 
 /**
- * What happened lately, in bounded memory. Writes to keys have a lane of their own, so that a busy store does not push last night's election out. Noting an event
- * is cheap enough for every write, and nobody is told unless somebody waits.
+ * A bounded in-memory log of recent events. Key writes use a separate buffer so that a busy store
+ * does not evict rare events such as elections. Recording is cheap enough to run on every write.
  */
 export class Journal {
-  /** Of this start of the server. */
+  /** Identifies this run of the server. Changes on restart. */
   readonly id: string;
   readonly #server: string;
   readonly #wall: () => number;
-  readonly #keys = new KeyRing(LANE_EVENTS, VALUE_BYTES);
-  readonly #others = new Ring(LANE_EVENTS, VALUE_BYTES);
-  readonly #waiting = new Set<() => void>();
+  readonly #keys = new KeyRing(MAX_BUFFER_EVENTS, MAX_BUFFER_BYTES);
+  readonly #others = new Ring(MAX_BUFFER_EVENTS, MAX_BUFFER_BYTES);
+  readonly #waiters = new Set<() => void>();
   #last = 0;
 
   constructor({ id, server, wall }: { readonly id: string; readonly server: string; readonly wall: () => number }) {
@@ -23,63 +23,69 @@ export class Journal {
     this.#wall = wall;
   }
 
-  note(what: Happening): void {
+  record(what: Happening): void {
     this.#last += 1;
     if (what.kind === "key") this.#keys.push(this.#last, this.#wall(), what);
     else this.#others.push({ id: this.#last, at: this.#wall(), what });
-    if (this.#waiting.size > 0) this.#wake();
+    if (this.#waiters.size > 0) this.#wake();
   }
 
-  /** Those that are asked for and that `isVisible` lets through. Values are there only where they are asked for. */
+  /**
+   * Returns the events that match the request and pass `isVisible`. Includes values only if
+   * requested.
+   */
   read({ journal, after, limit, kinds, key, values }: JournalRequest, isVisible: (what: Happening) => boolean): JournalPage {
-    const isOurs = journal === "" || journal === this.id;
-    const from = isOurs ? after : 0;
+    const isSameJournal = journal === "" || journal === this.id;
+    const from = isSameJournal ? after : 0;
     const isWanted = ({ what }: JournalEvent): boolean =>
-      (kinds.length === 0 || kinds.includes(what.kind)) && (key === undefined || concerns(what, key, values)) && isVisible(what);
+      (kinds.length === 0 || kinds.includes(what.kind)) && (key === undefined || affectsKey(what, key, values)) && isVisible(what);
     const wantsKeys = kinds.length === 0 || kinds.includes("key");
     const wantsOthers = kinds.some((kind) => kind !== "key") || kinds.length === 0;
-    const lanes = [...(wantsKeys ? [this.#keys] : []), ...(wantsOthers ? [this.#others] : [])];
-    const found = lanes.flatMap((lane) => newest(lane, { after: from, limit, isWanted }));
+    const buffers = [...(wantsKeys ? [this.#keys] : []), ...(wantsOthers ? [this.#others] : [])];
+    const found = buffers.flatMap((buffer) => findNewest(buffer, { after: from, limit, isWanted }));
     const events = found.sort((a, b) => a.id - b.id).slice(-limit);
     return {
       journal: this.id,
       server: this.#server,
       last: this.#last,
-      hasGap: !isOurs || ((after > 0 || journal !== "") && lanes.some(({ dropped }) => dropped > after)),
+      hasGap: !isSameJournal || ((after > 0 || journal !== "") && buffers.some(({ dropped }) => dropped > after)),
       events: values ? events : events.map(withoutValues),
     };
   }
 
-  /** Calls once, at the next event. */
+  /** Registers a callback that runs once, on the next event. */
   onNext(run: () => void): Disposable {
-    this.#waiting.add(run);
-    return { [Symbol.dispose]: () => void this.#waiting.delete(run) };
+    this.#waiters.add(run);
+    return { [Symbol.dispose]: () => void this.#waiters.delete(run) };
   }
 
   #wake(): void {
-    const waiting = [...this.#waiting];
-    this.#waiting.clear();
+    const waiting = [...this.#waiters];
+    this.#waiters.clear();
     for (const run of waiting) run();
   }
 }
 
-function newest(
-  lane: Iterable<JournalEvent>,
+function findNewest(
+  buffer: Iterable<JournalEvent>,
   { after, limit, isWanted }: { readonly after: number; readonly limit: number; readonly isWanted: (event: JournalEvent) => boolean },
 ): JournalEvent[] {
   const found: JournalEvent[] = [];
-  for (const event of lane) {
+  for (const event of buffer) {
     if (event.id <= after || found.length === limit) break;
     if (isWanted(event)) found.push(event);
   }
   return found;
 }
 
-/** A key is concerned as well when all below a beginning of it was deleted. */
-function concerns(what: Happening, key: string, isWhole: boolean): boolean {
+/**
+ * Returns true if the event affects the key. This includes deletion of a tree that contains the
+ * key.
+ */
+function affectsKey(what: Happening, key: string, isExact: boolean): boolean {
   if (what.kind !== "key") return false;
-  if (what.change === "delete-tree") return key.startsWith(what.key) || (!isWhole && what.key.startsWith(key));
-  return isWhole ? what.key === key : what.key.startsWith(key);
+  if (what.change === "delete-tree") return key.startsWith(what.key) || (!isExact && what.key.startsWith(key));
+  return isExact ? what.key === key : what.key.startsWith(key);
 }
 
 function withoutValues(event: JournalEvent): JournalEvent {

@@ -4,8 +4,9 @@ import type { JournalEvent, KeyHappening } from "../../model/index.ts";
 const CHANGES: readonly KeyHappening["change"][] = ["set", "lock", "unlock", "delete", "delete-tree"];
 
 /**
- * The same for writes to keys, whose values are bounded too. It keeps columns, not objects: thousands of objects that live for a while and then die cost a busy
- * store more in garbage collection than all else here (measured: 2.6 µs a write against 0.5).
+ * A ring buffer for key write events, bounded in length and bytes. It stores columns instead of
+ * objects, because garbage collection of thousands of medium-lived objects would dominate the cost
+ * (measured: 2.6 µs per write versus 0.5 µs).
  */
 export class KeyRing {
   readonly #length: number;
@@ -13,16 +14,18 @@ export class KeyRing {
   readonly #ids: Float64Array;
   readonly #times: Float64Array;
   readonly #indexes: Float64Array;
-  /** Of the key and both values, so that nobody has to look at old ones again. */
+  /**
+   * Combined size of the key and both values, cached so that eviction does not touch old strings.
+   */
   readonly #sizes: Float64Array;
   readonly #changes: Uint8Array;
   readonly #keys: ByteString[];
   readonly #values: (ByteString | undefined)[];
   readonly #before: (ByteString | undefined)[];
   #next = 0;
-  #kept = 0;
+  #count = 0;
   #bytes = 0;
-  /** Id of the last event that is no longer kept; 0: all are. */
+  /** ID of the last evicted event, or 0 if none was evicted. */
   dropped = 0;
 
   constructor(length: number, maxBytes: number) {
@@ -37,49 +40,49 @@ export class KeyRing {
   }
 
   push(id: number, at: number, { key, change, index, value, before }: KeyHappening): void {
-    const place = this.#next;
-    const size = key.length + bytesOf(value) + bytesOf(before);
+    const slot = this.#next;
+    const size = key.length + byteLength(value) + byteLength(before);
     this.#bytes += size;
-    while (this.#kept === this.#length || (this.#kept > 0 && this.#bytes > this.#maxBytes)) this.#drop();
-    this.#ids[place] = id;
-    this.#times[place] = at;
-    this.#indexes[place] = index;
-    this.#sizes[place] = size;
-    this.#changes[place] = CHANGES.indexOf(change);
-    this.#keys[place] = key;
-    this.#values[place] = value;
-    this.#before[place] = before;
-    this.#next = (place + 1) % this.#length;
-    this.#kept += 1;
+    while (this.#count === this.#length || (this.#count > 0 && this.#bytes > this.#maxBytes)) this.#evictOldest();
+    this.#ids[slot] = id;
+    this.#times[slot] = at;
+    this.#indexes[slot] = index;
+    this.#sizes[slot] = size;
+    this.#changes[slot] = CHANGES.indexOf(change);
+    this.#keys[slot] = key;
+    this.#values[slot] = value;
+    this.#before[slot] = before;
+    this.#next = (slot + 1) % this.#length;
+    this.#count += 1;
   }
 
-  /** The newest first. */
+  /** Iterates from newest to oldest. */
   *[Symbol.iterator](): Generator<JournalEvent> {
-    for (let back = 1; back <= this.#kept; back++) {
-      const place = (this.#next - back + this.#length) % this.#length;
+    for (let back = 1; back <= this.#count; back++) {
+      const slot = (this.#next - back + this.#length) % this.#length;
       const what: KeyHappening = {
         kind: "key",
-        key: this.#keys[place] as ByteString,
-        change: CHANGES[this.#changes[place] ?? 0] ?? "set",
-        index: this.#indexes[place] ?? 0,
-        value: this.#values[place],
-        before: this.#before[place],
+        key: this.#keys[slot] as ByteString,
+        change: CHANGES[this.#changes[slot] ?? 0] ?? "set",
+        index: this.#indexes[slot] ?? 0,
+        value: this.#values[slot],
+        before: this.#before[slot],
       };
-      yield { id: this.#ids[place] ?? 0, at: this.#times[place] ?? 0, what };
+      yield { id: this.#ids[slot] ?? 0, at: this.#times[slot] ?? 0, what };
     }
   }
 
-  #drop(): void {
-    const oldest = (this.#next - this.#kept + this.#length) % this.#length;
+  #evictOldest(): void {
+    const oldest = (this.#next - this.#count + this.#length) % this.#length;
     this.dropped = this.#ids[oldest] ?? 0;
     this.#bytes -= this.#sizes[oldest] ?? 0;
     this.#keys[oldest] = "" as ByteString;
     this.#values[oldest] = undefined;
     this.#before[oldest] = undefined;
-    this.#kept -= 1;
+    this.#count -= 1;
   }
 }
 
-function bytesOf(value: ByteString | undefined): number {
+function byteLength(value: ByteString | undefined): number {
   return value === undefined ? 0 : value.length;
 }

@@ -1,4 +1,9 @@
-/** Events kept of each lane: hours of a quiet cluster, and the last minute or so of one that is written to without pause. */
-export const LANE_EVENTS = 4_000;
-/** Bytes of keys, values and other text retained in each lane. Older events are dropped for newer ones. */
-export const VALUE_BYTES = 16 * 1024 * 1024;
+/**
+ * Events retained per buffer. Covers hours in a quiet cluster, or about a minute of continuous
+ * writes.
+ */
+export const MAX_BUFFER_EVENTS = 4_000;
+/**
+ * Bytes of keys, values and other text retained per buffer. The oldest events are evicted first.
+ */
+export const MAX_BUFFER_BYTES = 16 * 1024 * 1024;

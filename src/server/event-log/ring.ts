@@ -7,7 +7,7 @@ export class Ring {
   readonly #maxBytes: number;
   readonly #events: JournalEvent[] = [];
   #bytes = 0;
-  /** Id of the last event that is no longer kept; 0: all are. */
+  /** ID of the last evicted event, or 0 if none was evicted. */
   dropped = 0;
 
   constructor(maxLength: number, maxBytes: number) {
@@ -26,7 +26,7 @@ export class Ring {
     }
   }
 
-  /** The newest first. */
+  /** Iterates from newest to oldest. */
   [Symbol.iterator](): Iterator<JournalEvent> {
     return this.#events.toReversed().values();
   }

@@ -4,43 +4,49 @@ import { messageOf } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { type AclChange, ANONYMOUS_SECRET, ANONYMOUS_TOKEN_ID, MANAGEMENT_POLICY_ID } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
-import { managementToken } from "../endpoints/acl/bootstrap.ts";
-import { newIds } from "../endpoints/acl/tokens.ts";
+import { buildManagementToken } from "../endpoints/acl/bootstrap.ts";
+import { allocateTokenIds } from "../endpoints/acl/tokens.ts";
 import { writeAcl } from "../endpoints/acl/write.ts";
-import { lostNodeTokens } from "../endpoints/node-tokens.ts";
-import { expiredTokensLookMs } from "../limits.ts";
+import { findOrphanedNodeTokens } from "../endpoints/node-tokens.ts";
+import { TOKEN_GC_INTERVAL_MS } from "../limits.ts";
 
-/** As Consul has them; clients compare the text. */
+/**
+ * The rules of the built-in management policy. The text must match Consul's because clients compare
+ * it.
+ */
 const MANAGEMENT_RULES = `
 acl = "write"
-${["agent", "event", "key"].map(everything).join("\n")}
+${["agent", "event", "key"].map(writeAllRule).join("\n")}
 keyring = "write"
-${everything("node")}
+${writeAllRule("node")}
 operator = "write"
-${everything("query")}
+${writeAllRule("query")}
 service_prefix "" {
 	policy = "write"
 	intentions = "write"
 }
-${everything("session")}`;
+${writeAllRule("session")}`;
 
-/** Makes what is always there, and removes tokens that have expired or whose nodes were removed. */
-export async function keepAccess(context: ServerContext, term: Scope): Promise<void> {
+/**
+ * Creates the built-in policy and tokens, then periodically deletes expired tokens and tokens of
+ * removed nodes.
+ */
+export async function startAclMaintenance(context: ServerContext, term: Scope): Promise<void> {
   if (!context.access.settings.enabled) return;
-  await found(context);
+  await createBuiltins(context);
   const { clock } = context.platform;
-  term.spawn("old tokens", async () => {
+  term.spawn("token cleanup", async () => {
     while (!term.closed) {
-      await pause(clock, expiredTokensLookMs, term.signal);
-      await removeOld(context).catch((error: unknown) => {
+      await pause(clock, TOKEN_GC_INTERVAL_MS, term.signal);
+      await deleteStaleTokens(context).catch((error: unknown) => {
         passBugs(error);
-        context.logger.warn("Cannot remove old tokens", { error: messageOf(error) });
+        context.logger.warn("Failed to delete expired or orphaned tokens", { error: messageOf(error) });
       });
     }
   });
 }
 
-async function found(context: ServerContext): Promise<void> {
+async function createBuiltins(context: ServerContext): Promise<void> {
   const { acl } = context.state;
   const { masterToken } = context.access.settings;
   const changes: AclChange[] = [];
@@ -48,24 +54,24 @@ async function found(context: ServerContext): Promise<void> {
     const put = { id: MANAGEMENT_POLICY_ID, name: "global-management", description: "Builtin Policy that grants unlimited access" };
     changes.push({ table: "aclPolicies", seen: 0, put: { ...put, rules: MANAGEMENT_RULES, datacenters: [] } });
   }
-  if (masterToken !== undefined && acl.named("aclTokens", masterToken).value === undefined) {
-    changes.push(managementToken({ ...newIds(context), secretId: masterToken }, "Master Token"));
+  if (masterToken !== undefined && acl.getByName("aclTokens", masterToken).value === undefined) {
+    changes.push(buildManagementToken({ ...allocateTokenIds(context), secretId: masterToken }, "Master Token"));
   }
   if (acl.get("aclTokens", ANONYMOUS_TOKEN_ID).value === undefined) {
-    const nothing = { policies: [], serviceIdentities: [], nodeIdentities: [], roles: [], authMethod: "", expiresAt: undefined, legacyRules: "" };
-    const put = { ...nothing, id: ANONYMOUS_TOKEN_ID, secretId: ANONYMOUS_SECRET, description: "Anonymous Token", local: false, legacyType: "" } as const;
+    const defaults = { policies: [], serviceIdentities: [], nodeIdentities: [], roles: [], authMethod: "", expiresAt: undefined, legacyRules: "" };
+    const put = { ...defaults, id: ANONYMOUS_TOKEN_ID, secretId: ANONYMOUS_SECRET, description: "Anonymous Token", local: false, legacyType: "" } as const;
     changes.push({ table: "aclTokens", seen: 0, put });
   }
   if (changes.length > 0) await writeAcl(context, changes);
 }
 
-async function removeOld(context: ServerContext): Promise<void> {
+async function deleteStaleTokens(context: ServerContext): Promise<void> {
   const now = context.platform.clock.wall();
   const expired = context.state.acl.list("aclTokens").value.filter(({ expiresAt }) => expiresAt !== undefined && expiresAt <= now);
-  const changes = [...expired.map(({ id, modifyIndex }) => ({ table: "aclTokens" as const, seen: modifyIndex, delete: id })), ...lostNodeTokens(context.state)];
+  const changes = [...expired.map(({ id, modifyIndex }) => ({ table: "aclTokens" as const, seen: modifyIndex, delete: id })), ...findOrphanedNodeTokens(context.state)];
   if (changes.length > 0) await writeAcl(context, changes);
 }
 
-function everything(resource: string): string {
+function writeAllRule(resource: string): string {
   return `${resource}_prefix "" {\n\tpolicy = "write"\n}`;
 }

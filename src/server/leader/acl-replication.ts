@@ -6,28 +6,34 @@ import type { Scope } from "../../lib/util/scope.ts";
 import type { AclChange, AclReplication, AclRows, Backend } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { writeAcl } from "../endpoints/acl/write.ts";
-import { aclReplicationPauseMs, aclReplicationRetryMs } from "../limits.ts";
-import type { DatacentersPort } from "../ports.ts";
+import { ACL_REPLICATION_DELAY_MS, ACL_REPLICATION_RETRY_MS } from "../limits.ts";
+import type { DatacenterRouter } from "../interfaces.ts";
 
 type Replicated = "aclPolicies" | "aclRoles" | "aclTokens";
 const TABLES: readonly Replicated[] = ["aclPolicies", "aclRoles", "aclTokens"];
 type Row = AclRows[Replicated];
 
-/** Copies policies, roles and global tokens from the primary datacenter, and knows how that goes. `acl.enable_token_replication`. */
+/**
+ * Replicates policies, roles and global tokens from the primary datacenter and tracks replication
+ * status (`acl.enable_token_replication`).
+ */
 export class AclReplicator {
   readonly #context: ServerContext;
-  readonly #datacenters: DatacentersPort | undefined;
+  readonly #datacenters: DatacenterRouter | undefined;
   readonly #indexes = new Map<Replicated, number>();
-  #runs = false;
+  #isRunning = false;
   #lastSuccess = 0;
   #lastError = 0;
 
-  constructor(context: ServerContext, datacenters: DatacentersPort | undefined) {
+  constructor(context: ServerContext, datacenters: DatacenterRouter | undefined) {
     this.#context = context;
     this.#datacenters = datacenters;
   }
 
-  /** Where policies, roles and global tokens are written; `undefined`: here. Throws `unknown-datacenter` when no server of it is known. */
+  /**
+   * The primary datacenter's backend, or `undefined` if ACL writes are local. Throws
+   * `unknown-datacenter` if none of its servers is known.
+   */
   get primary(): Backend | undefined {
     const { primary } = this.#context.access.settings;
     return primary === undefined ? undefined : this.#datacenters?.of(primary);
@@ -36,44 +42,44 @@ export class AclReplicator {
   get status(): AclReplication {
     const [policies = 0, roles = 0, tokens = 0] = TABLES.map((table) => this.#indexes.get(table));
     const { primary: source = "" } = this.#context.access.settings;
-    return { source, running: this.#runs, indexes: { policies, roles, tokens }, lastSuccess: this.#lastSuccess, lastError: this.#lastError };
+    return { source, running: this.#isRunning, indexes: { policies, roles, tokens }, lastSuccess: this.#lastSuccess, lastError: this.#lastError };
   }
 
-  /** Ends with the term. */
+  /** Starts replication, which stops when the leadership term ends. */
   start(term: Scope): void {
     const { enabled, primary } = this.#context.access.settings;
     if (!enabled || primary === undefined) return;
-    this.#runs = true;
+    this.#isRunning = true;
     term.defer(() => {
-      this.#runs = false;
+      this.#isRunning = false;
     });
-    for (const table of TABLES) term.spawn(`replication of ${table}`, (signal) => this.#follow(table, signal));
+    for (const table of TABLES) term.spawn(`replication of ${table}`, (signal) => this.#replicate(table, signal));
   }
 
-  async #follow(table: Replicated, signal: AbortSignal): Promise<void> {
+  async #replicate(table: Replicated, signal: AbortSignal): Promise<void> {
     const { platform, logger } = this.#context;
-    let told = "";
+    let lastLoggedError = "";
     for (let minIndex = 0; !signal.aborted; ) {
       try {
         const { rows, index } = await this.#read(table, { minIndex, signal });
         if (signal.aborted) return;
-        await this.#takeOver(table, rows);
+        await this.#reconcile(table, rows);
         minIndex = index;
         this.#indexes.set(table, index);
         this.#lastSuccess = platform.clock.wall();
-        told = "";
-        await pause(platform.clock, aclReplicationPauseMs, signal);
+        lastLoggedError = "";
+        await pause(platform.clock, ACL_REPLICATION_DELAY_MS, signal);
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
         this.#lastError = platform.clock.wall();
-        if (told !== error.message) logger.warn("Cannot replicate access control from the primary datacenter", { table, error: messageOf(error) });
-        told = error.message;
-        await pause(platform.clock, aclReplicationRetryMs, signal);
+        if (lastLoggedError !== error.message) logger.warn("Failed to replicate ACLs from the primary datacenter", { table, error: messageOf(error) });
+        lastLoggedError = error.message;
+        await pause(platform.clock, ACL_REPLICATION_RETRY_MS, signal);
       }
     }
   }
 
-  /** Everything of a table that is the same in all datacenters, as soon as something has changed. */
+  /** Reads a table's global rows from the primary datacenter with a blocking query. */
   async #read(
     table: Replicated,
     { minIndex, signal }: { readonly minIndex: number; readonly signal: AbortSignal },
@@ -91,17 +97,18 @@ export class AclReplicator {
     return { rows: rows.filter(isGlobal), index: meta.index };
   }
 
-  /** Makes our rows those of the primary. What was only valid here stays. */
-  async #takeOver(table: Replicated, wanted: readonly Row[]): Promise<void> {
-    const own = new Map((this.#context.state.acl.list(table).value as readonly Row[]).filter(isGlobal).map((row) => [row.id, row]));
+  /** Replaces the local copy of the global rows with the primary's. Local tokens are unaffected. */
+  async #reconcile(table: Replicated, wanted: readonly Row[]): Promise<void> {
+    const localRows = new Map((this.#context.state.acl.list(table).value as readonly Row[]).filter(isGlobal).map((row) => [row.id, row]));
     const ids = new Set(wanted.map(({ id }) => id));
-    const gone = [...own.values()].filter(({ id }) => !ids.has(id)).map(({ id, modifyIndex }) => ({ table, seen: modifyIndex, delete: id }));
+    const deletions = [...localRows.values()].filter(({ id }) => !ids.has(id)).map(({ id, modifyIndex }) => ({ table, seen: modifyIndex, delete: id }));
     const changed = wanted.flatMap((row) => {
-      const before = own.get(row.id);
-      return before !== undefined && deepEqual(contentOf(before), contentOf(row)) ? [] : [{ table, seen: before?.modifyIndex ?? 0, put: contentOf(row) }];
+      const before = localRows.get(row.id);
+      return before !== undefined && deepEqual(omitMetadata(before), omitMetadata(row)) ? [] : [{ table, seen: before?.modifyIndex ?? 0, put: omitMetadata(row) }];
     });
-    // Names and secrets that are taken are given up first. Each row is of the table that it stands beside.
-    if (gone.length + changed.length > 0) await writeAcl(this.#context, [...gone, ...changed] as readonly AclChange[]);
+    // Delete first, to free names and secrets for reuse. The cast is safe because every row belongs
+    // to `table`.
+    if (deletions.length + changed.length > 0) await writeAcl(this.#context, [...deletions, ...changed] as readonly AclChange[]);
   }
 }
 
@@ -109,6 +116,6 @@ function isGlobal(row: Row): boolean {
   return !("local" in row && row.local);
 }
 
-function contentOf({ createIndex: _, modifyIndex: _m, createdAt: _c, updatedAt: _u, ...content }: Row): object {
+function omitMetadata({ createIndex: _, modifyIndex: _m, createdAt: _c, updatedAt: _u, ...content }: Row): object {
   return content;
 }

@@ -4,32 +4,32 @@ import { messageOf } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { AutopilotConfig, OperatorHealth, ServerHealth, ServerStats } from "../../model/index.ts";
-import { done, propose, type ServerContext } from "../context.ts";
+import { unwrapOutcome, propose, type ServerContext } from "../context.ts";
 import { serverStats } from "../endpoints/status.ts";
-import { healthIntervalMs, pooledDeadAfterMs } from "../limits.ts";
-import type { Member } from "../ports.ts";
+import { AUTOPILOT_INTERVAL_MS, GOSSIP_DEAD_SERVER_TIMEOUT_MS } from "../limits.ts";
+import type { Member } from "../interfaces.ts";
 import { formatTime } from "../time.ts";
-import { admit, newcomers } from "./admission.ts";
+import { admitServer, findJoiningServers } from "./admission.ts";
 
-/** Pause between a change of the servers and a look at them. */
-const soonMs = 100;
+/** Delay between a membership change and the next autopilot round. */
+const MEMBER_CHANGE_DELAY_MS = 100;
 
-interface Known {
+interface TrackedHealth {
   readonly health: ServerHealth;
-  /** By the monotonic clock: since when it has been as healthy, or as unhealthy, as it is. */
+  /** Monotonic time of the last change between healthy and unhealthy. */
   readonly since: number;
 }
 
 /**
- * Looks after the servers: asks each how it is, lets learners vote once they have been healthy for the stabilisation
- * time, and takes dead servers out as long as most servers stay and `minQuorum` is kept. Consul docs, autopilot.
+ * Polls server health, promotes learners that have been healthy for the stabilization time, and
+ * removes dead servers as long as a majority and `minQuorum` remain.
  */
 export class Autopilot {
   readonly #context: ServerContext;
-  #known = new Map<NodeId, Known>();
+  #tracked = new Map<NodeId, TrackedHealth>();
   #pruneFailed = false;
-  /** Why newcomers are not taken in, by id, as it was said last. */
-  readonly #told = new Map<string, string>();
+  /** The last logged error for each server that could not be added, by ID. */
+  readonly #loggedErrors = new Map<string, string>();
 
   constructor(context: ServerContext) {
     this.#context = context;
@@ -37,36 +37,36 @@ export class Autopilot {
 
   async start(term: Scope): Promise<void> {
     if (this.#context.state.autopilot().value === undefined) {
-      done(await propose(this.#context, "autopilot.set", { config: this.#context.settings.autopilot, cas: 0 }));
+      unwrapOutcome(await propose(this.#context, "autopilot.set", { config: this.#context.settings.autopilot, cas: 0 }));
     }
-    this.#known = new Map();
-    this.#told.clear();
+    this.#tracked = new Map();
+    this.#loggedErrors.clear();
     const { clock } = this.#context.platform;
     let dueAt = 0;
     const rounds = new Recurring({
       clock,
       run: () => {
-        dueAt = clock.now() + healthIntervalMs;
-        return this.#round(term);
+        dueAt = clock.now() + AUTOPILOT_INTERVAL_MS;
+        return this.#runRound(term);
       },
       pauseMs: () => Math.max(0, dueAt - clock.now()),
       failed: (error) => this.#context.logger.warn("Autopilot round failed", { error: messageOf(error) }),
     });
     term.use(rounds).next(0);
-    // A server that came or went is looked at soon, when it has had time to hear of it.
-    term.use(this.#context.members.onChange(() => rounds.next(soonMs)));
+    // Run a round shortly after a membership change, giving the server time to learn of it.
+    term.use(this.#context.members.onChange(() => rounds.next(MEMBER_CHANGE_DELAY_MS)));
   }
 
   config(): AutopilotConfig {
     return this.#context.state.autopilot().value ?? { ...this.#context.settings.autopilot, createIndex: 0, modifyIndex: 0 };
   }
 
-  /** Consul api-docs, operator/autopilot: health. */
+  /** Returns the cluster's health as of the last round. */
   health(): OperatorHealth {
     const servers = this.#context.members
       .servers()
-      .filter(({ id, status }) => status !== "left" || this.#known.get(id)?.health.voter)
-      .map((member) => this.#known.get(member.id)?.health)
+      .filter(({ id, status }) => status !== "left" || this.#tracked.get(id)?.health.voter)
+      .map((member) => this.#tracked.get(member.id)?.health)
       .filter((health) => health !== undefined);
     const voters = servers.filter((server) => server.voter);
     const healthyVoters = voters.filter((server) => server.healthy).length;
@@ -74,44 +74,44 @@ export class Autopilot {
     return { healthy: servers.length > 0 && servers.every((server) => server.healthy), failureTolerance: Math.max(0, healthyVoters - quorum), servers };
   }
 
-  async #round(term: Scope): Promise<void> {
-    await this.#look();
-    for (const member of newcomers(this.#context)) if (!term.closed) await admit(this.#context, member, this.#told);
+  async #runRound(term: Scope): Promise<void> {
+    await this.#updateHealth();
+    for (const member of findJoiningServers(this.#context)) if (!term.closed) await admitServer(this.#context, member, this.#loggedErrors);
     if (!term.closed) await this.#promote();
     if (!term.closed) await this.#removeLeft();
     if (!term.closed) await this.#removeDemoted();
-    if (!term.closed && this.config().cleanupDeadServers) await this.#prune();
+    if (!term.closed && this.config().cleanupDeadServers) await this.#removeDeadServers();
   }
 
-  async #look(): Promise<void> {
+  async #updateHealth(): Promise<void> {
     const context = this.#context;
     const members = context.members.servers();
     const own = serverStats(context);
-    const stats = await Promise.all(members.map((member) => (member.id === context.settings.id ? own : this.#ask(member))));
+    const stats = await Promise.all(members.map((member) => (member.id === context.settings.id ? own : this.#fetchStats(member))));
     const config = this.config();
-    const known = new Map<NodeId, Known>();
+    const tracked = new Map<NodeId, TrackedHealth>();
     members.forEach((member, at) => {
-      known.set(member.id, this.#judge(member, stats[at], { own, config }));
+      tracked.set(member.id, this.#evaluateHealth(member, stats[at], { own, config }));
     });
-    this.#known = known;
+    this.#tracked = tracked;
     const health = this.health();
     context.meters.autopilotHealthy.set(health.healthy ? 1 : 0);
     context.meters.autopilotTolerance.set(health.failureTolerance);
   }
 
-  async #ask(member: Member): Promise<ServerStats | undefined> {
+  async #fetchStats(member: Member): Promise<ServerStats | undefined> {
     try {
       return await this.#context.rpc.call({ id: member.id, address: member.address }, "Status.Server", {});
     } catch (error) {
       passBugs(error);
-      this.#context.logger.debug("Server does not tell how it is", { server: member.name, error: messageOf(error) });
+      this.#context.logger.debug("Failed to fetch server health", { server: member.name, error: messageOf(error) });
       return undefined;
     }
   }
 
-  #judge(member: Member, stats: ServerStats | undefined, against: { readonly own: ServerStats; readonly config: AutopilotConfig }): Known {
+  #evaluateHealth(member: Member, stats: ServerStats | undefined, reference: { readonly own: ServerStats; readonly config: AutopilotConfig }): TrackedHealth {
     const { clock } = this.#context.platform;
-    const { own, config } = against;
+    const { own, config } = reference;
     const leader = member.id === this.#context.settings.id;
     const inTouch = leader || (stats?.lastContactMs ?? Number.POSITIVE_INFINITY) <= config.lastContactThresholdMs || config.lastContactThresholdMs === 0;
     const healthy =
@@ -120,7 +120,7 @@ export class Autopilot {
       stats.lastTerm === own.lastTerm &&
       stats.lastIndex + config.maxTrailingLogs >= own.lastIndex &&
       inTouch;
-    const before = this.#known.get(member.id);
+    const before = this.#tracked.get(member.id);
     const steady = before !== undefined && before.health.healthy === healthy;
     const health: ServerHealth = {
       id: member.id,
@@ -143,7 +143,7 @@ export class Autopilot {
     const { clock } = this.#context.platform;
     const learners = new Set(this.#context.raft.status().configuration.servers.flatMap(({ id, suffrage }) => (suffrage === "learner" ? [id] : [])));
     const stableMs = this.config().serverStabilizationTimeMs;
-    for (const [id, { health, since }] of this.#known) {
+    for (const [id, { health, since }] of this.#tracked) {
       if (!learners.has(id) || !health.healthy || clock.now() - since < stableMs) continue;
       this.#context.logger.info("Server is stable, promoting it to voter", { server: health.name });
       await this.#context.raft.changeMembership({ kind: "promote", id });
@@ -151,7 +151,10 @@ export class Autopilot {
     }
   }
 
-  /** Who said goodbye is no member of raft any longer either. Its own leave, and others', may have gone unheard. */
+  /**
+   * Removes servers that left the gossip pool from the Raft configuration, in case their own
+   * removal request was lost.
+   */
   async #removeLeft(): Promise<void> {
     const { raft, members, settings, logger } = this.#context;
     const left = new Set(members.servers().flatMap(({ id, status }) => (status === "left" ? [id] : [])));
@@ -166,7 +169,7 @@ export class Autopilot {
   async #removeDemoted(): Promise<void> {
     const { raft, state, settings, logger } = this.#context;
     const { cluster, nodes } = state.swarm.view();
-    const inTouch = this.#inTouch();
+    const inTouch = this.#reachableServers();
     const isDemoted = (agentId: string): boolean =>
       [...nodes.entries()].some(
         ([, node]) => node.agentId === agentId && node.spec.Role === "worker" && node.observedRole === "manager" && node.status.state === "down",
@@ -178,19 +181,25 @@ export class Autopilot {
     }
   }
 
-  /** Servers that answer this leader: after a partition sooner than the pool knows of it. */
-  #inTouch(): ReadonlySet<NodeId> {
+  /**
+   * Returns the servers that have recently responded to this leader. After a partition heals, Raft
+   * notices before gossip does.
+   */
+  #reachableServers(): ReadonlySet<NodeId> {
     const { raft, settings } = this.#context;
     const near = raft.status().peers.filter(({ lastContactMs }) => (lastContactMs ?? Number.POSITIVE_INFINITY) < settings.failedAfterMs);
     return new Set(near.map(({ id }) => id));
   }
 
-  /** Never so many that those that stay could lose their quorum by it, nor below `minQuorum` voters. */
-  async #prune(): Promise<void> {
+  /**
+   * Removes dead servers, unless that would endanger the quorum or leave fewer than `minQuorum`
+   * voters.
+   */
+  async #removeDeadServers(): Promise<void> {
     const { members: source, settings } = this.#context;
     const members = source.servers();
-    const deadAfterMs = source.pooled ? Math.min(pooledDeadAfterMs, settings.deadAfterMs) : settings.deadAfterMs;
-    const inTouch = this.#inTouch();
+    const deadAfterMs = source.pooled ? Math.min(GOSSIP_DEAD_SERVER_TIMEOUT_MS, settings.deadAfterMs) : settings.deadAfterMs;
+    const inTouch = this.#reachableServers();
     const dead = members.filter(({ id, status, failedForMs }) => status === "failed" && !inTouch.has(id) && (this.#pruneFailed || failedForMs >= deadAfterMs));
     this.#pruneFailed = false;
     const voters = members.filter((member) => member.voter).length;

@@ -6,7 +6,7 @@ import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
 import { VERSION_NEGOTIATION_MS, VERSION_POLL_MS } from "../limits.ts";
 import { encodeCommand, FIRST_RECORDED_VERSION, LOG_VERSION } from "../state/index.ts";
-import type { Duty } from "./duties.ts";
+import type { LeaderTask } from "./tasks.ts";
 
 /** Polls the servers in the background, and raises the cluster version once all are upgraded. */
 export function raiseClusterVersion(context: ServerContext, term: Scope): void {
@@ -29,8 +29,11 @@ export function raiseClusterVersion(context: ServerContext, term: Scope): void {
   });
 }
 
-/** Wraps a duty that writes commands of log version `since`, so that it starts once it may. */
-export function requireVersion(context: ServerContext, since: number, duty: Duty): Duty {
+/**
+ * Wraps a leader task that writes commands of log version `since`, so that it starts only once the
+ * cluster supports that version.
+ */
+export function requireVersion(context: ServerContext, since: number, duty: LeaderTask): LeaderTask {
   const { logVersions, logger, platform } = context;
   const startLater = async (term: Scope, signal: AbortSignal): Promise<void> => {
     while (!signal.aborted) {
@@ -40,7 +43,7 @@ export function requireVersion(context: ServerContext, since: number, duty: Duty
         return await duty.start(term);
       } catch (error) {
         passBugs(error);
-        logger.warn("Failed to start a leader duty; retrying", { duty: duty.name, error: messageOf(error) });
+        logger.warn("Failed to start a leader task; retrying", { duty: duty.name, error: messageOf(error) });
       }
     }
   };
@@ -50,7 +53,7 @@ export function requireVersion(context: ServerContext, since: number, duty: Duty
       await logVersions.negotiation;
       if (term.closed) return;
       if (logVersions.common >= since) return duty.start(term);
-      logger.info("Leader duty waits until all servers are upgraded", { duty: duty.name });
+      logger.info("Leader task is waiting until all servers are upgraded", { duty: duty.name });
       term.spawn(duty.name, (signal) => startLater(term, signal));
     },
   };

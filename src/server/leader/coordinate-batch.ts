@@ -4,15 +4,16 @@ import { messageOf } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { NodeCoordinate } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
-import { coordinateBatch, coordinatePeriodMs, maxCoordinates } from "../limits.ts";
+import { COORDINATE_BATCH_SIZE, COORDINATE_FLUSH_INTERVAL_MS, MAX_PENDING_COORDINATES } from "../limits.ts";
 
 /**
- * Gathers the coordinates that nodes report and writes them now and then, the last of each node: they move all the time and need not be
- * exact, so that a write each would be waste. Consul's `CoordinateUpdatePeriod`.
+ * Batches coordinate updates and periodically writes the latest one for each node. Coordinates
+ * change constantly and need not be exact, so writing every update would be wasteful. See Consul's
+ * `CoordinateUpdatePeriod`.
  */
 export class CoordinateBatch {
   readonly #context: ServerContext;
-  readonly #waiting = new Map<string, NodeCoordinate>();
+  readonly #pending = new Map<string, NodeCoordinate>();
   #deadline: Deadline | undefined;
   #running = false;
 
@@ -24,27 +25,27 @@ export class CoordinateBatch {
     this.#running = true;
     term.defer(() => {
       this.#running = false;
-      this.#waiting.clear();
+      this.#pending.clear();
       if (this.#deadline !== undefined) this.#context.rpc.deadlines.cancel(this.#deadline);
       this.#deadline = undefined;
     });
   }
 
-  /** Beyond the limit an update is dropped: its node reports again soon. */
+  /** Queues an update. Drops it if the queue is full, since the node will report again soon. */
   add(update: NodeCoordinate): void {
     const key = `${update.node.toLowerCase()}\0${update.segment}`;
-    if (!this.#running || (!this.#waiting.has(key) && this.#waiting.size >= maxCoordinates)) return;
-    this.#waiting.set(key, update);
-    this.#deadline ??= this.#context.rpc.deadlines.add(this.#context.settings.coordinatePeriodMs ?? coordinatePeriodMs, () => this.#write());
+    if (!this.#running || (!this.#pending.has(key) && this.#pending.size >= MAX_PENDING_COORDINATES)) return;
+    this.#pending.set(key, update);
+    this.#deadline ??= this.#context.rpc.deadlines.add(this.#context.settings.coordinatePeriodMs ?? COORDINATE_FLUSH_INTERVAL_MS, () => this.#flush());
   }
 
-  #write(): void {
+  #flush(): void {
     this.#deadline = undefined;
-    const updates = [...this.#waiting.values()];
-    this.#waiting.clear();
-    for (let at = 0; at < updates.length; at += coordinateBatch) {
-      const written = propose(this.#context, "coordinates.update", { updates: updates.slice(at, at + coordinateBatch) });
-      inBackground(written, (error) => this.#context.logger.warn("Cannot write coordinates", { error: messageOf(error) }));
+    const updates = [...this.#pending.values()];
+    this.#pending.clear();
+    for (let at = 0; at < updates.length; at += COORDINATE_BATCH_SIZE) {
+      const written = propose(this.#context, "coordinates.update", { updates: updates.slice(at, at + COORDINATE_BATCH_SIZE) });
+      inBackground(written, (error) => this.#context.logger.warn("Failed to write coordinates", { error: messageOf(error) }));
     }
   }
 }

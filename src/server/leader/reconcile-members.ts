@@ -5,34 +5,39 @@ import { messageOf } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { isSameUuid } from "../../lib/util/uuid.ts";
 import type { CatalogNode, Check, Registration, ServiceInstance } from "../../model/index.ts";
-import { done, propose, type ServerContext } from "../context.ts";
-import { memberCheckMs, reconciledAtOnce, reconcileIntervalMs, reconcileRest } from "../limits.ts";
+import { unwrapOutcome, propose, type ServerContext } from "../context.ts";
+import { MEMBER_CHECK_INTERVAL_MS, RECONCILE_BATCH_SIZE, MEMBER_RECONCILE_INTERVAL_MS, RECONCILE_PAUSE_FACTOR } from "../limits.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
-import type { Member } from "../ports.ts";
-import { FailedCap } from "./failed-cap.ts";
+import type { Member } from "../interfaces.ts";
+import { MemberFailureLimiter } from "./failure-limiter.ts";
 import { sameMembers } from "./same-members.ts";
 
 const SERF_CHECK_ID = "serfHealth";
 
 /**
- * Keeps the catalog in step with the members: each is a node with the check `serfHealth`, servers with the service `consul` as well; a
- * failed one is critical, which ends its sessions; one that left or was forgotten is taken out. As Consul's leader does.
+ * Reconciles the catalog with the cluster membership, as Consul's leader does. Each member is a
+ * node with a `serfHealth` check, and servers also have the `consul` service. A failed member's
+ * check becomes critical, which invalidates its sessions. Members that left or were reaped are
+ * deregistered.
  */
 export class MemberReconciler {
   readonly #context: ServerContext;
-  /** As they were compared last. */
+  /** The members as of the last reconciliation. */
   #seen: readonly Member[] = [];
-  /** Those that stand in the catalog as they are, since the last look at all of them. */
+  /** Members found to be up to date in the catalog since the last full reconciliation. */
   #registered = new WeakSet<Member>();
   #running = false;
-  #again = false;
-  /** Names that were members in this term: when they are none any more, they were forgotten. */
-  readonly #met = new Set<string>();
-  /** Nodes that nobody in the pool knows, and since when: a pool that has just come together again may lack some. */
+  #rerun = false;
+  /** Names of members seen in this term. One that disappears from the pool was reaped. */
+  readonly #seenNames = new Set<string>();
+  /**
+   * When each catalog node was first found missing from the pool. After a partition, the pool may
+   * be temporarily incomplete.
+   */
   readonly #unknownSinceMs = new Map<string, number>();
-  readonly #cap = new FailedCap();
-  /** Who failed and is not marked yet, since many failed together. */
-  #heldBack: ReadonlySet<string> = new Set();
+  readonly #limiter = new MemberFailureLimiter();
+  /** Failed members that are not yet marked critical because of the rate limit. */
+  #deferred: ReadonlySet<string> = new Set();
 
   constructor(context: ServerContext) {
     this.#context = context;
@@ -40,83 +45,83 @@ export class MemberReconciler {
 
   start(term: Scope): void {
     const { clock } = this.#context.platform;
-    let nextWhole = 0;
+    let nextFullRun = 0;
     let removed = this.#removedAgents();
-    const look = (): void => {
+    const poll = (): void => {
       const removedBefore = removed;
       removed = this.#removedAgents();
-      const isWhole = clock.now() >= nextWhole || removed !== removedBefore;
-      if (!isWhole && this.#heldBack.size === 0 && sameMembers(this.#context.members.members(), this.#seen)) return;
-      if (isWhole) {
-        this.#lookAtAll();
-        nextWhole = clock.now() + reconcileIntervalMs;
+      const isFullRun = clock.now() >= nextFullRun || removed !== removedBefore;
+      if (!isFullRun && this.#deferred.size === 0 && sameMembers(this.#context.members.members(), this.#seen)) return;
+      if (isFullRun) {
+        this.#resetCache();
+        nextFullRun = clock.now() + MEMBER_RECONCILE_INTERVAL_MS;
       }
       this.trigger(term);
     };
-    const failed = (error: unknown): void => this.#context.logger.warn("Cannot read the members", { error: messageOf(error) });
-    term.use(new Recurring({ clock, run: look, pauseMs: () => untilAligned(clock.now(), memberCheckMs), failed })).next(0);
+    const failed = (error: unknown): void => this.#context.logger.warn("Failed to read the member list", { error: messageOf(error) });
+    term.use(new Recurring({ clock, run: poll, pauseMs: () => untilAligned(clock.now(), MEMBER_CHECK_INTERVAL_MS), failed })).next(0);
     term.use(this.#context.members.onChange(() => this.trigger(term)));
     term.defer(() => {
-      this.#lookAtAll();
-      this.#met.clear();
+      this.#resetCache();
+      this.#seenNames.clear();
       this.#unknownSinceMs.clear();
-      this.#cap.clear();
-      this.#heldBack = new Set();
+      this.#limiter.clear();
+      this.#deferred = new Set();
     });
   }
 
-  /** Compares the members with the catalog, once more when it is at it already. */
+  /** Starts a reconciliation, or schedules another if one is running. */
   trigger(term: Scope): void {
     if (term.closed) return;
     if (this.#running) {
-      this.#again = true;
+      this.#rerun = true;
       return;
     }
     this.#running = true;
     const run = async (): Promise<void> => {
       const { clock } = this.#context.platform;
       do {
-        const began = clock.now();
-        this.#again = false;
-        await this.#all(term);
-        // While thousands join, this would take all of the leader's time.
-        if (this.#again) await pause(clock, reconcileRest * (clock.now() - began), term.signal);
-      } while (this.#again && !term.closed);
+        const startedAt = clock.now();
+        this.#rerun = false;
+        await this.#reconcileAll(term);
+        // Pause between runs. Otherwise thousands of joins would take all of the leader's time.
+        if (this.#rerun) await pause(clock, RECONCILE_PAUSE_FACTOR * (clock.now() - startedAt), term.signal);
+      } while (this.#rerun && !term.closed);
     };
     const ended = run().finally(() => {
       this.#running = false;
     });
     inBackground(ended, (error) => {
-      this.#lookAtAll();
-      if (!term.closed) this.#context.logger.warn("Cannot reconcile the catalog with the members", { error: messageOf(error) });
+      this.#resetCache();
+      if (!term.closed) this.#context.logger.warn("Failed to reconcile the catalog with the member list", { error: messageOf(error) });
     });
   }
 
-  /** Takes none for registered any more. */
-  #lookAtAll(): void {
+  /** Clears the cache so that the next run checks every member. */
+  #resetCache(): void {
     this.#seen = [];
     this.#registered = new WeakSet();
   }
 
-  async #all(term: Scope): Promise<void> {
+  async #reconcileAll(term: Scope): Promise<void> {
     const { clock } = this.#context.platform;
-    const began = clock.now();
+    const startedAt = clock.now();
     const members = this.#context.members.members();
     this.#seen = members;
-    const waiting = this.#waiting(members);
+    const waiting = this.#deferFailures(members);
     const pending = members.filter((member) => !this.#registered.has(member));
-    for (let first = 0; first < pending.length; first += reconciledAtOnce) {
+    for (let first = 0; first < pending.length; first += RECONCILE_BATCH_SIZE) {
       if (term.closed) return;
       const at = clock.now();
-      const one = async (member: Member): Promise<void> => {
-        await this.#one(member, waiting);
+      const reconcile = async (member: Member): Promise<void> => {
+        await this.#reconcileMember(member, waiting);
         this.#context.meters.reconcileMember.observe(clock.now() - at);
       };
-      await Promise.all(pending.slice(first, first + reconciledAtOnce).map(one));
+      await Promise.all(pending.slice(first, first + RECONCILE_BATCH_SIZE).map(reconcile));
     }
-    for (const name of this.#strangers(members)) if (!term.closed) await this.#gone(name);
-    for (const { name } of members) this.#met.add(name.toLowerCase());
-    this.#context.meters.reconcile.observe(clock.now() - began);
+    for (const name of this.#findFormerMembers(members)) if (!term.closed) await this.#deregister(name);
+    for (const { name } of members) this.#seenNames.add(name.toLowerCase());
+    this.#context.meters.reconcile.observe(clock.now() - startedAt);
   }
 
   /** Returns the agents that may still gossip but can no longer maintain their catalog entries. */
@@ -125,86 +130,92 @@ export class MemberReconciler {
     return settings.usesSwarmCertificates === true ? state.swarm.cluster().value?.removedAgents : undefined;
   }
 
-  async #one(member: Member, waiting: ReadonlySet<string>): Promise<void> {
-    if (this.#removedAgents()?.[member.id] !== undefined) return this.#gone(member.name);
+  async #reconcileMember(member: Member, waiting: ReadonlySet<string>): Promise<void> {
+    if (this.#removedAgents()?.[member.id] !== undefined) return this.#deregister(member.name);
     switch (member.status) {
       case "alive":
-        return this.#alive(member);
+        return this.#handleAlive(member);
       case "failed":
-        return waiting.has(member.name) ? undefined : this.#failed(member);
+        return waiting.has(member.name) ? undefined : this.#handleFailed(member);
       case "left":
-        return this.#gone(member.name);
+        return this.#deregister(member.name);
       case "leaving":
-        return; // until it has left, or fails
+        return; // wait until it leaves or fails
       default:
         return unreachable(member.status);
     }
   }
 
-  async #alive(member: Member): Promise<void> {
+  async #handleAlive(member: Member): Promise<void> {
     const before = this.#context.state.catalog.node(member.name).value;
-    const wanted = this.#registration(member, before);
+    const wanted = this.#buildRegistration(member, before);
     if (this.#isRegistered(wanted)) return void this.#registered.add(member);
     const conflict = findNodeIdConflict(this.#context, wanted.node);
     if (conflict !== undefined) return this.#context.logger.warn("Member not registered", { member: member.name, error: conflict });
-    const isOther = before !== undefined && before.id !== "" && member.id !== "" && !isSameUuid(before.id, member.id);
-    if (isOther) await this.#takeOver(member, before);
+    const isDifferentNode = before !== undefined && before.id !== "" && member.id !== "" && !isSameUuid(before.id, member.id);
+    if (isDifferentNode) await this.#replaceNode(member, before);
     this.#context.logger.info("Member joined, marking health alive", { member: member.name });
-    done(await propose(this.#context, "catalog.register", isOther ? this.#registration(member, undefined) : wanted));
+    unwrapOutcome(await propose(this.#context, "catalog.register", isDifferentNode ? this.#buildRegistration(member, undefined) : wanted));
   }
 
-  /** The pool has one holder of a name at a time: the machine that had it before has failed or left, and another one stands in its place. */
-  async #takeOver(member: Member, before: CatalogNode): Promise<void> {
+  /**
+   * Deregisters the node that previously had this member's name. Names are unique in the pool, so
+   * that node has failed or left.
+   */
+  async #replaceNode(member: Member, before: CatalogNode): Promise<void> {
     this.#context.logger.info("Member takes over the name of another node", { member: member.name, id: member.id, before: before.id });
-    done(await propose(this.#context, "catalog.deregister", { node: before.node, serviceId: "", checkId: "" }));
+    unwrapOutcome(await propose(this.#context, "catalog.deregister", { node: before.node, serviceId: "", checkId: "" }));
   }
 
-  /** Those of the failed whose turn to be marked has not come: see `FailedCap`. The longest silent ones go first. */
-  #waiting(members: readonly Member[]): ReadonlySet<string> {
+  /**
+   * Returns the failed members that the rate limit defers (see `MemberFailureLimiter`). Members
+   * that failed earliest are marked first.
+   */
+  #deferFailures(members: readonly Member[]): ReadonlySet<string> {
     const { meters, logger, platform } = this.#context;
-    const failed = members.filter((member) => member.status === "failed" && this.#unmarked(member) !== undefined);
+    const failed = members.filter((member) => member.status === "failed" && this.#findNonCriticalNode(member) !== undefined);
     const now = platform.clock.now();
     const pool = members.filter(({ status }) => status !== "left").length;
-    const waiting = failed.toSorted((a, b) => b.failedForMs - a.failedForMs).filter(() => !this.#cap.take(now, pool));
-    const newly = waiting.filter(({ name }) => !this.#heldBack.has(name));
-    this.#heldBack = new Set(waiting.map(({ name }) => name));
+    const waiting = failed.toSorted((a, b) => b.failedForMs - a.failedForMs).filter(() => !this.#limiter.take(now, pool));
+    const newly = waiting.filter(({ name }) => !this.#deferred.has(name));
+    this.#deferred = new Set(waiting.map(({ name }) => name));
     if (newly.length > 0) {
       meters.heldBack.add(newly.length);
       logger.warn("Many members failed at once, marking some of them critical later", { members: pool, failed: failed.length, waiting: waiting.length });
     }
-    return this.#heldBack;
+    return this.#deferred;
   }
 
-  /** Its node, when it is in the catalog and not critical there yet. */
-  #unmarked({ name }: Member): CatalogNode | undefined {
+  /** Returns the member's catalog node if it exists and is not yet critical. */
+  #findNonCriticalNode({ name }: Member): CatalogNode | undefined {
     const check = this.#context.state.health.node(name).value.find(({ checkId }) => checkId === SERF_CHECK_ID);
     return check?.status === "critical" ? undefined : this.#context.state.catalog.node(name).value;
   }
 
-  async #failed(member: Member): Promise<void> {
-    const node = this.#unmarked(member);
+  async #handleFailed(member: Member): Promise<void> {
+    const node = this.#findNonCriticalNode(member);
     if (node === undefined) return;
     this.#context.logger.info("Member failed, marking health critical", { member: member.name });
     const critical = { ...serfCheck(node.node), status: "critical", output: "Agent not live or unreachable" } as const;
-    done(await propose(this.#context, "catalog.register", { node: withoutIndexes(node), skipNodeUpdate: true, service: undefined, checks: [critical] }));
+    unwrapOutcome(await propose(this.#context, "catalog.register", { node: withoutIndexes(node), skipNodeUpdate: true, service: undefined, checks: [critical] }));
   }
 
-  async #gone(name: string): Promise<void> {
-    // The leader does not take itself out.
+  async #deregister(name: string): Promise<void> {
+    // The leader never deregisters itself.
     if (name === this.#context.settings.nodeName || this.#context.state.catalog.node(name).value === undefined) return;
     this.#context.logger.info("Member left, deregistering", { member: name });
-    done(await propose(this.#context, "catalog.deregister", { node: name, serviceId: "", checkId: "" }));
+    unwrapOutcome(await propose(this.#context, "catalog.deregister", { node: name, serviceId: "", checkId: "" }));
   }
 
-  /** Nodes that were members of this cluster and are none any more. */
-  #strangers(members: readonly Member[]): readonly string[] {
+  /** Returns the catalog nodes that are no longer cluster members. */
+  #findFormerMembers(members: readonly Member[]): readonly string[] {
     const known = new Set(members.map((member) => member.name.toLowerCase()));
-    if (this.#context.members.pooled) return this.#forgotten(known);
+    if (this.#context.members.pooled) return this.#findReaped(known);
     const servers = this.#context.state.catalog.serviceNodes({ service: "consul", connect: false, tags: [], nodeMeta: {} }).value;
     return servers.filter(({ service, node }) => service.id === "consul" && !known.has(node.node.toLowerCase())).map(({ node }) => node.node);
   }
 
-  #forgotten(known: ReadonlySet<string>): readonly string[] {
+  #findReaped(known: ReadonlySet<string>): readonly string[] {
     const now = this.#context.platform.clock.now();
     const checks = this.#context.state.health.state("any", {}).value;
     const unknown = checks.filter(({ checkId, node }) => checkId === SERF_CHECK_ID && !known.has(node.toLowerCase())).map(({ node }) => node);
@@ -212,7 +223,7 @@ export class MemberReconciler {
     return unknown.filter((name) => {
       const since = this.#unknownSinceMs.get(name) ?? now;
       this.#unknownSinceMs.set(name, since);
-      return this.#met.has(name.toLowerCase()) || now - since >= reconcileIntervalMs;
+      return this.#seenNames.has(name.toLowerCase()) || now - since >= MEMBER_RECONCILE_INTERVAL_MS;
     });
   }
 
@@ -222,30 +233,34 @@ export class MemberReconciler {
     const node = at?.node;
     if (node === undefined || node.address !== wanted.node.address || node.id !== wanted.node.id) return false;
     const service = at?.services.find(({ id }) => id === "consul");
-    if (wanted.service !== undefined && (service?.port !== wanted.service.port || !sameTexts(service.meta, wanted.service.meta))) return false;
+    if (wanted.service !== undefined && (service?.port !== wanted.service.port || !isSameStringMap(service.meta, wanted.service.meta))) return false;
     const check = state.health.node(node.node).value.find(({ checkId }) => checkId === SERF_CHECK_ID);
     return check?.status === "passing";
   }
 
-  /** As Consul 1.8.7 registers a member: what else there is to say of a node comes from its own agent, and a plain serf agent says nothing. */
-  #registration(member: Member, before: CatalogNode | undefined): Registration {
+  /**
+   * Builds a member's registration as Consul 1.8.7 does. Other node details come from the member's
+   * own agent; a plain Serf agent provides none.
+   */
+  #buildRegistration(member: Member, before: CatalogNode | undefined): Registration {
     const { host, port } = parseAddress(member.address);
-    const isThere = before?.address === host;
+    const hasSameAddress = before?.address === host;
     const node: Registration["node"] = {
       id: member.id,
       node: member.name,
       address: host,
       datacenter: this.#context.settings.datacenter,
-      taggedAddresses: (isThere ? before.taggedAddresses : undefined) ?? (member.server ? sameEverywhere(host) : undefined),
+      taggedAddresses: (hasSameAddress ? before.taggedAddresses : undefined) ?? (member.server ? defaultTaggedAddresses(host) : undefined),
       meta: before?.meta ?? (member.server ? { "consul-network-segment": "" } : undefined),
     };
-    // Where no node is it is made all the same; where its agent was quicker, what that one says of itself (its metadata) stands.
-    const keeps = before === undefined || (before.id === member.id && isThere);
-    const service = member.server ? this.#service(member, port) : undefined;
-    return { node, skipNodeUpdate: keeps, service, checks: [serfCheck(member.name)] };
+    // A missing node is created even with `skipNodeUpdate`. If the agent registered first, its
+    // metadata is preserved.
+    const keepsNode = before === undefined || (before.id === member.id && hasSameAddress);
+    const service = member.server ? this.#buildConsulService(member, port) : undefined;
+    return { node, skipNodeUpdate: keepsNode, service, checks: [serfCheck(member.name)] };
   }
 
-  #service(member: Member, port: number): Omit<ServiceInstance, "createIndex" | "modifyIndex"> {
+  #buildConsulService(member: Member, port: number): Omit<ServiceInstance, "createIndex" | "modifyIndex"> {
     return {
       node: member.name,
       id: "consul",
@@ -292,13 +307,13 @@ function withoutIndexes(node: CatalogNode): Registration["node"] {
   return rest;
 }
 
-function sameTexts(a: Readonly<Record<string, string>> | undefined, b: Readonly<Record<string, string>> | undefined): boolean {
+function isSameStringMap(a: Readonly<Record<string, string>> | undefined, b: Readonly<Record<string, string>> | undefined): boolean {
   const left = Object.entries(a ?? {});
   return left.length === Object.keys(b ?? {}).length && left.every(([key, value]) => b?.[key] === value);
 }
 
-/** The addresses of a node that is reached at the same one from everywhere. */
-function sameEverywhere(host: string): Readonly<Record<string, string>> {
+/** Returns the tagged addresses of a node whose LAN and WAN addresses are the same. */
+function defaultTaggedAddresses(host: string): Readonly<Record<string, string>> {
   const family = host.includes(":") ? "ipv6" : "ipv4";
   return { lan: host, [`lan_${family}`]: host, wan: host, [`wan_${family}`]: host };
 }

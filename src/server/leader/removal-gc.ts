@@ -2,20 +2,23 @@ import { Recurring } from "../../lib/platform/index.ts";
 import { messageOf } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { propose, type ServerContext } from "../context.ts";
-import { removalLookMs, removalTtlMs } from "../limits.ts";
+import { REMOVAL_GC_INTERVAL_MS, REMOVAL_TTL_MS } from "../limits.ts";
 
-/** Forgets removals from the catalog that no agent will come back to, by a command, so that all servers forget the same. */
+/**
+ * Periodically deletes expired records of catalog removals. Uses a Raft command so that all servers
+ * delete the same records.
+ */
 export function reapRemovals(context: ServerContext, term: Scope): void {
   const { clock } = context.platform;
-  const looks = new Recurring({
+  const loop = new Recurring({
     clock,
     run: async () => {
-      const before = clock.wall() - removalTtlMs;
+      const before = clock.wall() - REMOVAL_TTL_MS;
       const oldest = context.state.oldestRemoval();
       if (oldest !== undefined && oldest < before) await propose(context, "catalog.reap", { before });
     },
-    pauseMs: () => removalLookMs,
-    failed: (error) => context.logger.warn("Cannot delete old removals from the catalog", { error: messageOf(error) }),
+    pauseMs: () => REMOVAL_GC_INTERVAL_MS,
+    failed: (error) => context.logger.warn("Failed to delete expired catalog removal records", { error: messageOf(error) }),
   });
-  term.use(looks).next(0);
+  term.use(loop).next(0);
 }

@@ -1,6 +1,9 @@
-import type { Member } from "../ports.ts";
+import type { Member } from "../interfaces.ts";
 
-/** Whether two lists tell the same of the same members, but for how long somebody has been away. Nearly all are the same objects. */
+/**
+ * Returns true if two member lists are equal, ignoring `failedForMs`. Most elements are identical
+ * objects, so this is cheap.
+ */
 export function sameMembers(members: readonly Member[], others: readonly Member[]): boolean {
   return members.length === others.length && members.every((member, at) => Object.is(member, others[at]) || describe(member) === describe(others[at]));
 }

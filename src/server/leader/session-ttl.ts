@@ -5,18 +5,19 @@ import { messageOf } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { Session } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
-import { invalidateRetryMs, maxInvalidateAttempts, ttlMultiplier } from "../limits.ts";
+import { INVALIDATE_RETRY_MS, MAX_INVALIDATE_ATTEMPTS, SESSION_TTL_MULTIPLIER } from "../limits.ts";
 
 /**
- * Ends sessions whose TTL ran out. Only the leader's count: a new leader starts every session anew, so a session may
- * live longer over a change of leader, never shorter. Consul api-docs, sessions: it ends between one and two TTLs. While the leader stood still nobody could
- * renew: sessions get that time again.
+ * Destroys sessions whose TTL has expired. Timers run only on the leader. A new leader restarts
+ * them all, so a failover can extend a session but never shorten it. As in Consul, a session
+ * expires after one to two TTLs. Time during which the leader was stalled is added back, because
+ * clients could not renew.
  */
 export class SessionTimers {
   readonly #context: ServerContext;
   readonly #deadlines: Deadlines;
   readonly #timers = new Map<string, Deadline>();
-  /** Sessions whose end is on its way through the log. */
+  /** Sessions whose destroy command is in flight. */
   readonly #ending = new Map<string, Promise<void>>();
   #running = false;
   #lost: LostTime | undefined;
@@ -30,7 +31,7 @@ export class SessionTimers {
     return this.#timers.size;
   }
 
-  /** Starts with all sessions that there are; ends with the scope. */
+  /** Starts timers for all existing sessions. They stop when the scope closes. */
   start(term: Scope): void {
     this.#running = true;
     this.#lost = term.use(new LostTime(this.#context.platform.clock));
@@ -41,22 +42,22 @@ export class SessionTimers {
     });
   }
 
-  /** Gives the session its whole time again. Nothing happens on a server that does not lead. */
+  /** Restarts the session's TTL. Does nothing on a follower. */
   reset(session: Session): void {
     if (!this.#running) return;
     this.cancel(session.id);
     const ttlMs = session.ttl === "" ? 0 : parseDurationMs(session.ttl);
     if (ttlMs <= 0) return;
-    const wait = Math.max(ttlMs, this.#context.settings.sessionTtlMinMs) * ttlMultiplier;
-    this.#set(session.id, wait, 0);
+    const wait = Math.max(ttlMs, this.#context.settings.sessionTtlMinMs) * SESSION_TTL_MULTIPLIER;
+    this.#schedule(session.id, wait, 0);
   }
 
   isEnding(id: string): boolean {
     return this.#ending.has(id);
   }
 
-  /** Resolves when no end of this session is under way. */
-  async ended(id: string): Promise<void> {
+  /** Resolves when no destroy command for the session is in flight. */
+  async waitForPendingDestroy(id: string): Promise<void> {
     await this.#ending.get(id);
   }
 
@@ -68,11 +69,11 @@ export class SessionTimers {
     this.#context.meters.sessionActive.set(this.#timers.size);
   }
 
-  #set(id: string, afterMs: number, attempt: number): void {
+  #schedule(id: string, afterMs: number, attempt: number): void {
     const before = this.#lost?.totalMs ?? 0;
     const due = (): void => {
       const lostMs = Math.min((this.#lost?.totalMs ?? 0) - before, afterMs);
-      if (lostMs > 0 && attempt === 0) this.#set(id, lostMs, attempt);
+      if (lostMs > 0 && attempt === 0) this.#schedule(id, lostMs, attempt);
       else this.#expire(id, attempt);
     };
     this.#timers.set(id, this.#deadlines.add(afterMs, due));
@@ -82,16 +83,16 @@ export class SessionTimers {
   #expire(id: string, attempt: number): void {
     this.#timers.delete(id);
     const { clock } = this.#context.platform;
-    const began = clock.now();
+    const startedAt = clock.now();
     const ending = propose(this.#context, "session.destroy", { id }).then(
       () => {
-        this.#context.logger.debug("Session ended: its TTL ran out", { session: id });
-        this.#context.meters.sessionInvalidate.observe(clock.now() - began);
+        this.#context.logger.debug("Session TTL expired", { session: id });
+        this.#context.meters.sessionInvalidate.observe(clock.now() - startedAt);
       },
       (error: unknown) => {
         if (!this.#running) return;
-        this.#context.logger.error("Cannot destroy expired session", { session: id, error: messageOf(error) });
-        if (attempt + 1 < maxInvalidateAttempts && !this.#timers.has(id)) this.#set(id, invalidateRetryMs * 2 ** attempt, attempt + 1);
+        this.#context.logger.error("Failed to destroy expired session", { session: id, error: messageOf(error) });
+        if (attempt + 1 < MAX_INVALIDATE_ATTEMPTS && !this.#timers.has(id)) this.#schedule(id, INVALIDATE_RETRY_MS * 2 ** attempt, attempt + 1);
       },
     );
     this.#ending.set(

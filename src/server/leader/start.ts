@@ -1,34 +1,37 @@
 import { unreachable } from "../../lib/util/assert.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
-import { endAbandonedRestore } from "../endpoints/snapshot.ts";
-import type { LeaderParts } from "../endpoints/table.ts";
-import { orchestratorContext } from "../orchestrator.ts";
-import type { ServerOptions } from "../ports.ts";
+import { abortAbandonedRestore } from "../endpoints/snapshot.ts";
+import type { LeaderDeps } from "../endpoints/table.ts";
+import { createOrchestratorContext } from "../orchestrator.ts";
+import type { ServerOptions } from "../interfaces.ts";
 import type { StateEvent } from "../state/index.ts";
-import { keepAccess } from "./access.ts";
+import { startAclMaintenance } from "./access.ts";
 import { AclReplicator } from "./acl-replication.ts";
-import { Addresses } from "./addresses.ts";
+import { ServerAddressUpdater } from "./addresses.ts";
 import { Autopilot } from "./autopilot.ts";
 import { raiseClusterVersion, requireVersion } from "./cluster-version.ts";
 import { CoordinateBatch } from "./coordinate-batch.ts";
-import { Duties } from "./duties.ts";
+import { LeaderTaskRunner } from "./tasks.ts";
 import { MemberReconciler } from "./reconcile-members.ts";
 import { reapRemovals } from "./removal-gc.ts";
 import { SessionTimers } from "./session-ttl.ts";
 import { TombstoneGc } from "./tombstone-gc.ts";
 
-/** Makes the leader's duties and lets them hear of every commit; each runs while this server leads. */
-export function startDuties(context: ServerContext, { hub, rpc, members: pool, orchestrator: make, datacenters }: ServerOptions, scope: Scope): LeaderParts {
-  const orchestrator = make?.(orchestratorContext(context, pool));
+/**
+ * Creates the leader's background tasks and subscribes them to state events. They run while this
+ * server is the leader.
+ */
+export function startLeaderTasks(context: ServerContext, { hub, rpc, members: pool, orchestrator: createOrchestrator, datacenters }: ServerOptions, scope: Scope): LeaderDeps {
+  const orchestrator = createOrchestrator?.(createOrchestratorContext(context, pool));
   const replicator = new AclReplicator(context, datacenters);
   const timers = new SessionTimers(context, rpc.deadlines);
   const tombstones = new TombstoneGc(context);
   const autopilot = new Autopilot(context);
-  const addresses = new Addresses(context);
+  const addresses = new ServerAddressUpdater(context);
   const members = new MemberReconciler(context);
   const coordinates = new CoordinateBatch(context);
-  const tell = (event: StateEvent): void => {
+  const dispatch = (event: StateEvent): void => {
     switch (event.kind) {
       case "session-created":
         return timers.reset(event.session);
@@ -37,20 +40,20 @@ export function startDuties(context: ServerContext, { hub, rpc, members: pool, o
       case "tombstone":
         return tombstones.hint(event.index);
       case "lock-freed":
-        return; // `StateHub` keeps the delay, on every server.
+        return; // `StateHub` tracks lock delays on every server.
       case "happened":
-        return; // for the journal
+        return; // handled by the journal
       case "restored":
-        return; // All duties restart; see below.
+        return; // All tasks restart; see below.
       default:
         return unreachable(event);
     }
   };
-  scope.use(hub.onEvents((events) => events.forEach(tell)));
+  scope.use(hub.onEvents((events) => events.forEach(dispatch)));
   const duties = scope.use(
-    new Duties(context, [
+    new LeaderTaskRunner(context, [
       { name: "cluster version", start: (term) => raiseClusterVersion(context, term) },
-      { name: "restores", start: () => endAbandonedRestore(context) },
+      { name: "restores", start: () => abortAbandonedRestore(context) },
       { name: "session timers", start: (term) => timers.start(term) },
       { name: "tombstones", start: (term) => tombstones.start(term) },
       { name: "removals", start: (term) => reapRemovals(context, term) },
@@ -58,7 +61,7 @@ export function startDuties(context: ServerContext, { hub, rpc, members: pool, o
       { name: "coordinates", start: (term) => coordinates.start(term) },
       { name: "members", start: (term) => members.start(term) },
       { name: "autopilot", start: (term) => autopilot.start(term) },
-      requireVersion(context, 1, { name: "access control", start: (term) => keepAccess(context, term) }),
+      requireVersion(context, 1, { name: "access control", start: (term) => startAclMaintenance(context, term) }),
       { name: "replication of access control", start: (term) => replicator.start(term) },
       ...(orchestrator === undefined ? [] : [requireVersion(context, 1, { name: "orchestrator", start: (term) => orchestrator.start(term) })]),
     ]),

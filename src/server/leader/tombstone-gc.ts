@@ -3,17 +3,20 @@ import { inBackground } from "../../lib/util/background.ts";
 import { messageOf } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { propose, type ServerContext } from "../context.ts";
-import { tombstoneGranularityMs, tombstoneTtlMs } from "../limits.ts";
+import { TOMBSTONE_GRANULARITY_MS, TOMBSTONE_TTL_MS } from "../limits.ts";
 
 interface Bin {
   upTo: number;
   readonly deadline: Deadline;
 }
 
-/** Forgets deletes when nobody can still wait for them, by a command, so that all servers forget the same. */
+/**
+ * Reaps KV tombstones after their TTL. Uses a Raft command so that all servers delete the same
+ * ones.
+ */
 export class TombstoneGc {
   readonly #context: ServerContext;
-  /** By the step in which they are due: one command a step at most. */
+  /** Keyed by expiry interval, so that at most one command is written per interval. */
   readonly #bins = new Map<number, Bin>();
   #running = false;
 
@@ -21,7 +24,10 @@ export class TombstoneGc {
     this.#context = context;
   }
 
-  /** A new leader does not know when the tombstones it finds were left: they get their whole time again. */
+  /**
+   * Starts collection. A new leader does not know the age of existing tombstones, so it gives them
+   * a full TTL.
+   */
   start(term: Scope): void {
     this.#running = true;
     this.hint(this.#context.state.lastIndex);
@@ -32,17 +38,17 @@ export class TombstoneGc {
     });
   }
 
-  /** Tombstones were left at this index. */
+  /** Records that tombstones were created at this index. */
   hint(index: number): void {
     if (!this.#running) return;
     const now = this.#context.platform.clock.now();
-    const step = Math.ceil((now + tombstoneTtlMs) / tombstoneGranularityMs);
+    const step = Math.ceil((now + TOMBSTONE_TTL_MS) / TOMBSTONE_GRANULARITY_MS);
     const bin = this.#bins.get(step);
     if (bin !== undefined) {
       bin.upTo = Math.max(bin.upTo, index);
       return;
     }
-    const deadline = this.#context.rpc.deadlines.add(step * tombstoneGranularityMs - now, () => this.#reap(step));
+    const deadline = this.#context.rpc.deadlines.add(step * TOMBSTONE_GRANULARITY_MS - now, () => this.#reap(step));
     this.#bins.set(step, { upTo: index, deadline });
   }
 
@@ -51,8 +57,8 @@ export class TombstoneGc {
     this.#bins.delete(step);
     if (bin === undefined || !this.#running) return;
     const { clock } = this.#context.platform;
-    const began = clock.now();
-    const reaped = propose(this.#context, "kv.reap", { upTo: bin.upTo }).then(() => this.#context.meters.reap.observe(clock.now() - began));
-    inBackground(reaped, (error) => this.#context.logger.warn("Cannot delete tombstones", { upTo: bin.upTo, error: messageOf(error) }));
+    const startedAt = clock.now();
+    const reaped = propose(this.#context, "kv.reap", { upTo: bin.upTo }).then(() => this.#context.meters.reap.observe(clock.now() - startedAt));
+    inBackground(reaped, (error) => this.#context.logger.warn("Failed to delete tombstones", { upTo: bin.upTo, error: messageOf(error) }));
   }
 }

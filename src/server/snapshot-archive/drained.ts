@@ -1,7 +1,7 @@
 import type { EventEmitter } from "node:events";
 
-/** Waits until `stream` takes more, or `owner` has been closed. Leaves no listener behind. */
-export function drained(stream: EventEmitter, owner: EventEmitter): Promise<void> {
+/** Waits until `stream` drains or `owner` closes, then removes its listeners. */
+export function waitForDrain(stream: EventEmitter, owner: EventEmitter): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {
       stream.off("drain", done);

@@ -8,7 +8,7 @@ export interface ArchiveServer {
   readonly name: string;
 }
 
-/** What a snapshot stands for. Has the shape of raft's own `SnapshotMeta`. */
+/** Snapshot metadata. Structurally identical to Raft's `SnapshotMeta`. */
 export interface ArchiveMeta {
   readonly index: Index;
   readonly term: Term;
@@ -16,7 +16,7 @@ export interface ArchiveMeta {
   readonly configurationIndex: Index;
 }
 
-/** What `meta.json` says: Consul's members, and `Kvorum` with the version of the state's own format. */
+/** Contents of `meta.json`: Consul's fields, plus `Kvorum` with the state format version. */
 export interface ArchiveHeader extends ArchiveMeta {
   /** `term-index-milliseconds`, as Consul names its snapshots. */
   readonly id: string;
@@ -52,26 +52,29 @@ export function encodeMeta(header: Omit<ArchiveHeader, "version">): Buffer {
   return Buffer.from(`${JSON.stringify(json)}\n`, "utf8");
 }
 
-/** Throws a plain `Error` that says what is wrong. */
+/** Parses `meta.json`. Throws a plain `Error` if it is invalid. */
 export function decodeMeta(bytes: Buffer): ArchiveHeader {
-  const json = members(JSON.parse(bytes.toString("utf8")), "it");
-  const servers = members(json["Configuration"], "Configuration")["Servers"];
+  const json = expectObject(JSON.parse(bytes.toString("utf8")), "it");
+  const servers = expectObject(json["Configuration"], "Configuration")["Servers"];
   if (!Array.isArray(servers)) throw new Error("Servers is not a list");
   const kvorum = json["Kvorum"];
   return {
-    version: whole(json, "Version"),
-    id: text(json, "ID"),
-    index: asIndex(whole(json, "Index")),
-    term: asTerm(whole(json, "Term")),
+    version: getUnsignedInteger(json, "Version"),
+    id: getString(json, "ID"),
+    index: asIndex(getUnsignedInteger(json, "Index")),
+    term: asTerm(getUnsignedInteger(json, "Term")),
     configuration: { servers: servers.map(decodeServer) },
-    configurationIndex: asIndex(whole(json, "ConfigurationIndex")),
-    sizeBytes: whole(json, "Size"),
-    stateFormat: kvorum === undefined ? undefined : whole(members(kvorum, "Kvorum"), "StateFormat"),
+    configurationIndex: asIndex(getUnsignedInteger(json, "ConfigurationIndex")),
+    sizeBytes: getUnsignedInteger(json, "Size"),
+    stateFormat: kvorum === undefined ? undefined : getUnsignedInteger(expectObject(kvorum, "Kvorum"), "StateFormat"),
   };
 }
 
-/** Throws code `internal`, which Consul answers such files with, unless the state in the archive can be restored here. */
-export function refuseForeignState(header: ArchiveHeader): void {
+/**
+ * Throws if the archived state cannot be restored by this version. Uses code `internal` to match
+ * Consul.
+ */
+export function checkStateFormat(header: ArchiveHeader): void {
   if (header.stateFormat === undefined) {
     throw new KvorumError(
       "internal",
@@ -84,30 +87,30 @@ export function refuseForeignState(header: ArchiveHeader): void {
 }
 
 function decodeServer(json: unknown): ArchiveServer {
-  const server = members(json, "a server");
-  const id = text(server, "ID");
+  const server = expectObject(json, "a server");
+  const id = getString(server, "ID");
   if (id === "") throw new Error("a server has no ID");
   const name = server["Name"];
   return {
     id: asNodeId(id),
-    address: text(server, "Address"),
-    suffrage: whole(server, "Suffrage") === 0 ? "voter" : "learner",
+    address: getString(server, "Address"),
+    suffrage: getUnsignedInteger(server, "Suffrage") === 0 ? "voter" : "learner",
     name: typeof name === "string" ? name : "",
   };
 }
 
-function members(json: unknown, what: string): Readonly<Record<string, unknown>> {
+function expectObject(json: unknown, what: string): Readonly<Record<string, unknown>> {
   if (typeof json !== "object" || json === null) throw new Error(`${what} is not an object`);
   return json as Readonly<Record<string, unknown>>;
 }
 
-function text(json: Readonly<Record<string, unknown>>, name: string): string {
+function getString(json: Readonly<Record<string, unknown>>, name: string): string {
   const value = json[name];
   if (typeof value !== "string") throw new Error(`${name} is not text`);
   return value;
 }
 
-function whole(json: Readonly<Record<string, unknown>>, name: string): number {
+function getUnsignedInteger(json: Readonly<Record<string, unknown>>, name: string): number {
   const value = json[name];
   if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0) throw new Error(`${name} is not a whole number`);
   return value;

@@ -5,33 +5,33 @@ import { createGunzip, type Gunzip } from "node:zlib";
 import { type Extract, extract } from "tar-stream";
 import type { Files, FileWriter } from "../../lib/platform/index.ts";
 import { KvorumError, messageOf } from "../../lib/util/errors.ts";
-import { drained } from "./drained.ts";
+import { waitForDrain } from "./drained.ts";
 import { MAX_STATE_BYTES, MAX_TEXT_BYTES } from "./limits.ts";
 import { type ArchiveHeader, decodeMeta } from "./meta.ts";
 
 const READ_BYTES = 256 * 1024;
 const GZIP_HEADER_BYTES = 10;
 
-/** A file in a tar, as tar-stream gives it. */
+/** A tar entry from tar-stream. */
 type Entry = Extract extends AsyncIterable<infer File> ? File : never;
 
-/** An archive that has been read whole and verified; its state lies in a temporary file until disposed. */
+/** A fully read and verified archive. Its state is stored in a temporary file until disposal. */
 export interface Archive extends AsyncDisposable {
   readonly header: ArchiveHeader;
-  /** The state in chunks, from its start; may be asked for more than once. */
+  /** Streams the state from the beginning. May be called more than once. */
   chunks(): AsyncGenerator<Uint8Array>;
 }
 
 export interface ReadArchiveOptions {
   readonly files: Files;
-  /** Where the state is kept meanwhile; the folder exists, the file does not. */
+  /** Temporary file for the state. The directory must exist and the file must not. */
   readonly spoolPath: string;
 }
 
 /**
- * Reads a snapshot archive to its end and verifies it before anything of it can be used. Memory is bounded; the state goes
- * through a temporary file. Rejects with code `internal` and Consul's wording for what is no whole archive (it answers 500), `disk`
- * when there is no room.
+ * Reads and verifies a whole snapshot archive, spooling the state to a temporary file to bound
+ * memory use. Rejects with code `internal` and Consul's error text if the archive is invalid
+ * (Consul returns 500), or `disk` if the disk is full.
  */
 export async function readArchive(chunks: AsyncIterable<Uint8Array>, { files, spoolPath }: ReadArchiveOptions): Promise<Archive> {
   const spool = await files.create(spoolPath);
@@ -46,28 +46,34 @@ export async function readArchive(chunks: AsyncIterable<Uint8Array>, { files, sp
   }
 }
 
-/** Only what the archive says of itself; the state is verified and dropped. For `snapshot inspect`. Rejects as `readArchive`. */
+/**
+ * Verifies an archive and returns only its header, for `snapshot inspect`. Rejects with the same
+ * errors as `readArchive`.
+ */
 export async function inspectArchive(chunks: AsyncIterable<Uint8Array>): Promise<ArchiveHeader> {
   return new ArchiveReader(undefined).read(await decompress(chunks));
 }
 
-/** Waits for the first bytes to come out: what fails before is no gzip at all. */
+/**
+ * Starts decompressing and waits for the first output. An earlier failure means that the input is
+ * not gzip.
+ */
 async function decompress(chunks: AsyncIterable<Uint8Array>): Promise<Gunzip> {
   const gunzip = createGunzip();
-  let givenBytes = 0;
+  let inputBytes = 0;
   const counted = async function* (): AsyncGenerator<Uint8Array> {
     for await (const chunk of chunks) {
-      givenBytes += chunk.length;
+      inputBytes += chunk.length;
       yield chunk;
     }
   };
-  pipeline(Readable.from(counted()), gunzip, () => {}); // a failure comes out of gunzip
+  pipeline(Readable.from(counted()), gunzip, () => {}); // errors surface through gunzip
   try {
     await once(gunzip, "readable");
     return gunzip;
   } catch (error) {
-    // Go reads the whole header before it looks at it.
-    const reason = givenBytes === 0 ? "EOF" : givenBytes < GZIP_HEADER_BYTES ? "unexpected EOF" : goZlibText(error);
+    // Go reads the whole gzip header before validating it.
+    const reason = inputBytes === 0 ? "EOF" : inputBytes < GZIP_HEADER_BYTES ? "unexpected EOF" : toGoZlibMessage(error);
     throw new KvorumError("internal", `failed to decompress snapshot: ${reason}`, { cause: error });
   }
 }
@@ -76,7 +82,7 @@ class ArchiveReader {
   readonly #spool: FileWriter | undefined;
   readonly #sums = new Map<string, string>();
   #meta: Buffer | undefined;
-  #claimed = new Map<string, string>();
+  #expectedSums = new Map<string, string>();
   #stateBytes = 0;
 
   constructor(spool: FileWriter | undefined) {
@@ -87,11 +93,11 @@ class ArchiveReader {
     const tar = extract();
     const feeding = feed(gunzip, tar);
     try {
-      for await (const entry of tar) await this.#take(entry);
+      for await (const entry of tar) await this.#readEntry(entry);
     } catch (error) {
       if (error instanceof KvorumError) throw error;
       const stage = this.#meta === undefined ? "failed reading snapshot" : "failed to read snapshot metadata";
-      throw invalid(`${stage}: ${goZlibText(error)}`, error);
+      throw invalidSnapshotError(`${stage}: ${toGoZlibMessage(error)}`, error);
     } finally {
       tar.destroy();
       gunzip.destroy();
@@ -100,47 +106,47 @@ class ArchiveReader {
     return this.#verify();
   }
 
-  async #take(entry: Entry): Promise<void> {
+  async #readEntry(entry: Entry): Promise<void> {
     const { name } = entry.header;
     const hash = createHash("sha256");
     if (name === "state.bin") {
-      for await (const chunk of bytesOf(entry)) {
+      for await (const chunk of entryChunks(entry)) {
         this.#stateBytes += chunk.length;
-        if (this.#stateBytes > MAX_STATE_BYTES) throw invalid(`state.bin is larger than ${MAX_STATE_BYTES} bytes`);
+        if (this.#stateBytes > MAX_STATE_BYTES) throw invalidSnapshotError(`state.bin is larger than ${MAX_STATE_BYTES} bytes`);
         hash.update(chunk);
         await this.#spool?.write(chunk);
       }
     } else if (name === "meta.json" || name === "SHA256SUMS") {
-      const text = await gather(entry, name);
+      const text = await readEntryBytes(entry, name);
       hash.update(text);
       if (name === "meta.json") this.#meta = text;
-      else this.#claimed = decodeSums(text.toString("utf8"));
+      else this.#expectedSums = decodeSums(text.toString("utf8"));
     } else {
-      throw invalid(`unexpected file "${name}" in snapshot`);
+      throw invalidSnapshotError(`unexpected file "${name}" in snapshot`);
     }
     this.#sums.set(name, hash.digest("hex"));
   }
 
   #verify(): ArchiveHeader {
     for (const name of ["meta.json", "state.bin"]) {
-      const claimed = this.#claimed.get(name);
-      if (claimed === undefined) throw invalid(`failed checking integrity of snapshot: file missing for "${name}"`);
-      if (claimed !== this.#sums.get(name)) throw invalid(`failed checking integrity of snapshot: hash check failed for "${name}"`);
+      const claimed = this.#expectedSums.get(name);
+      if (claimed === undefined) throw invalidSnapshotError(`failed checking integrity of snapshot: file missing for "${name}"`);
+      if (claimed !== this.#sums.get(name)) throw invalidSnapshotError(`failed checking integrity of snapshot: hash check failed for "${name}"`);
     }
     try {
       return decodeMeta(this.#meta ?? Buffer.alloc(0));
     } catch (error) {
-      throw invalid(`failed to decode snapshot metadata: ${messageOf(error)}`, error);
+      throw invalidSnapshotError(`failed to decode snapshot metadata: ${messageOf(error)}`, error);
     }
   }
 }
 
-/** Moves what gunzip gives into the tar reader. Never rejects: a failure comes out of the reader. */
+/** Pipes gunzip output into the tar reader. Never rejects; errors surface through the reader. */
 async function feed(gunzip: Gunzip, tar: ReturnType<typeof extract>): Promise<void> {
   try {
     for await (const chunk of gunzip) {
       if (tar.destroyed) return;
-      if (!tar.write(chunk as Buffer)) await drained(tar, tar);
+      if (!tar.write(chunk as Buffer)) await waitForDrain(tar, tar);
     }
     tar.end(undefined);
   } catch (error) {
@@ -148,23 +154,23 @@ async function feed(gunzip: Gunzip, tar: ReturnType<typeof extract>): Promise<vo
   }
 }
 
-/** A file's bytes; a tar reader without an encoding gives buffers. */
-function bytesOf(entry: Entry): AsyncIterable<Buffer> {
+/** Returns an entry's contents. A tar reader without an encoding yields buffers. */
+function entryChunks(entry: Entry): AsyncIterable<Buffer> {
   return entry as AsyncIterable<unknown> as AsyncIterable<Buffer>;
 }
 
-async function gather(entry: Entry, name: string): Promise<Buffer> {
+async function readEntryBytes(entry: Entry, name: string): Promise<Buffer> {
   const parts: Buffer[] = [];
   let sizeBytes = 0;
-  for await (const chunk of bytesOf(entry)) {
+  for await (const chunk of entryChunks(entry)) {
     sizeBytes += chunk.length;
-    if (sizeBytes > MAX_TEXT_BYTES) throw invalid(`${name} is larger than ${MAX_TEXT_BYTES} bytes`);
+    if (sizeBytes > MAX_TEXT_BYTES) throw invalidSnapshotError(`${name} is larger than ${MAX_TEXT_BYTES} bytes`);
     parts.push(chunk);
   }
   return Buffer.concat(parts);
 }
 
-/** Name → checksum, from lines as sha256sum writes them. */
+/** Parses sha256sum output into a map from file name to checksum. */
 function decodeSums(text: string): Map<string, string> {
   const sums = new Map<string, string>();
   for (const line of text.split("\n")) {
@@ -183,12 +189,12 @@ async function* readChunks(files: Files, path: string): AsyncGenerator<Uint8Arra
   }
 }
 
-function invalid(reason: string, cause?: unknown): KvorumError {
+function invalidSnapshotError(reason: string, cause?: unknown): KvorumError {
   return new KvorumError("internal", `failed to read snapshot file: ${reason}`, { cause });
 }
 
-/** Node's words for broken gzip and tar as Go has them. */
-function goZlibText(error: unknown): string {
+/** Translates Node's gzip and tar errors to Go's error messages. */
+function toGoZlibMessage(error: unknown): string {
   const message = messageOf(error);
   if (/unexpected end of (file|data)/i.test(message)) return "unexpected EOF";
   if (/incorrect header check|unknown compression method/.test(message)) return "gzip: invalid header";

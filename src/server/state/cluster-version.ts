@@ -6,9 +6,11 @@ export interface VersionRaise {
   readonly version: number;
 }
 
-export const versionRaiseShape = record<VersionRaise>({ version: count });
+export const versionRaiseSchema = record<VersionRaise>({ version: count });
 
-/** The first log version that is recorded in the log. Earlier ones follow from the data. */
+/**
+ * The first log version that is recorded in the log. Earlier versions are inferred from the data.
+ */
 export const FIRST_RECORDED_VERSION = 2;
 
 /** Returns the log version that a server needs in order to load these tables. */

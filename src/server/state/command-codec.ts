@@ -2,13 +2,13 @@ import { BugError } from "../../lib/util/assert.ts";
 import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
 import type { Shape } from "../../lib/util/shape.ts";
-import { versionRaiseShape } from "./cluster-version.ts";
-import { type Bodies, COMMANDS, type Command, type CommandType } from "./commands.ts";
+import { versionRaiseSchema } from "./cluster-version.ts";
+import { type CommandBodies, COMMANDS, type Command, type CommandType } from "./commands.ts";
 import { downgradeBody, hasVersionedFields, upgradeRequiredError } from "./downgrade.ts";
 import { LOG_VERSION } from "./log-version.ts";
-import { restoreStepShape } from "./restore-step.ts";
+import { restoreStepSchema } from "./restore-step.ts";
 
-interface Encoded {
+interface CommandEncoding {
   readonly number: number;
   readonly body: Shape<unknown>;
   readonly pack?: (body: never) => unknown;
@@ -17,25 +17,25 @@ interface Encoded {
   readonly unchecked?: boolean;
 }
 
-const ENCODED: { readonly [K in CommandType]: Encoded } = {
+const ENCODINGS: { readonly [K in CommandType]: CommandEncoding } = {
   ...COMMANDS,
-  restore: { number: 12, since: 0, body: restoreStepShape },
-  "version.raise": { number: 20, since: 2, body: versionRaiseShape },
+  restore: { number: 12, since: 0, body: restoreStepSchema },
+  "version.raise": { number: 20, since: 2, body: versionRaiseSchema },
 };
-/** A command whose number has this bit may be left out by servers that do not know it. */
+/** Servers may skip an unknown command whose number has this bit set. */
 const IGNORABLE = 0x80;
 /** Names of features in error messages. */
 const FEATURES: Partial<Record<CommandType, string>> = { "acl.write": "ACLs", "swarm.write": "the orchestrator", "swarm.report": "the orchestrator" };
-/** Entries that this server has written and read back, until it applies them. */
-const READ_BACK = new WeakMap<Uint8Array, Command | undefined>();
-/** Number → command. */
+/** Caches the commands that were decoded to verify an entry, until this server applies it. */
+const DECODED_CACHE = new WeakMap<Uint8Array, Command | undefined>();
+/** Maps command numbers to command types. */
 export const COMMAND_NUMBERS: ReadonlyMap<number, CommandType> = new Map(
-  (Object.entries(ENCODED) as [CommandType, Encoded][]).map(([type, { number }]) => [number, type]),
+  (Object.entries(ENCODINGS) as [CommandType, CommandEncoding][]).map(([type, { number }]) => [number, type]),
 );
 
 /** Returns the log version that introduced a command. */
 export function commandVersion(type: CommandType): number {
-  return ENCODED[type].since;
+  return ENCODINGS[type].since;
 }
 
 /** Reports whether the cluster version decides if, or in what form, a command is written. */
@@ -47,34 +47,36 @@ export function dependsOnVersion(type: CommandType): boolean {
 export function entryVersion(data: Uint8Array): number {
   const type = COMMAND_NUMBERS.get(data[0] ?? 0);
   if (type !== "version.raise") return type === undefined ? 0 : commandVersion(type);
-  return versionRaiseShape(decodeMsgpack(data.subarray(1)), type).version;
+  return versionRaiseSchema(decodeMsgpack(data.subarray(1)), type).version;
 }
 
 /**
- * A command as a log entry: its number, one byte, then its body as MessagePack, as servers read it that know the log up to `version`. Throws `internal` for one
- * that could not be read back, as it would stop every server, at every start, and `unavailable` for one that came later than that version.
+ * Encodes a command as a log entry for log version `version`: a one-byte command number followed by
+ * a MessagePack body. Throws `unavailable` if the command is newer than `version`. Throws
+ * `internal` if the entry cannot be decoded, because it would crash every server on every start.
  */
-export function encodeCommand<T extends CommandType>(command: { readonly type: T; readonly body: Bodies[T] }, version = LOG_VERSION): Uint8Array {
-  const { number, pack, packedSince = 0, since, unchecked = false }: Encoded = ENCODED[command.type];
+export function encodeCommand<T extends CommandType>(command: { readonly type: T; readonly body: CommandBodies[T] }, version = LOG_VERSION): Uint8Array {
+  const { number, pack, packedSince = 0, since, unchecked = false }: CommandEncoding = ENCODINGS[command.type];
   if (since > version) throw upgradeRequiredError(FEATURES[command.type] ?? `"${command.type}"`);
   const fields = version < LOG_VERSION ? downgradeBody(command.type, command.body, version) : command.body;
   const body = encodeMsgpack(pack !== undefined && packedSince <= version ? pack(fields as never) : fields);
   const entry = Buffer.allocUnsafe(body.length + 1);
   entry[0] = number;
   entry.set(body, 1);
-  if (!unchecked) READ_BACK.set(entry, readBack(entry));
+  if (!unchecked) DECODED_CACHE.set(entry, verifyDecodable(entry));
   return entry;
 }
 
 /**
- * `undefined`: a command of a newer version that says of itself that it may be left out. Throws `BugError` for another unknown one,
- * and `KvorumError` with code `corrupt` when the body is not what its number promises.
+ * Decodes a log entry. Returns `undefined` for an unknown command that is marked as ignorable.
+ * Throws `BugError` for any other unknown command, and `KvorumError` with code `corrupt` for an
+ * invalid body.
  */
 export function decodeCommand(data: Uint8Array): Command | undefined {
-  const known = READ_BACK.get(data);
-  if (known !== undefined) {
-    READ_BACK.delete(data);
-    return known;
+  const cached = DECODED_CACHE.get(data);
+  if (cached !== undefined) {
+    DECODED_CACHE.delete(data);
+    return cached;
   }
   const number = data[0];
   if (number === undefined) throw new KvorumError("corrupt", "Cannot read stored data: a command is empty");
@@ -83,10 +85,10 @@ export function decodeCommand(data: Uint8Array): Command | undefined {
     if ((number & IGNORABLE) !== 0) return undefined;
     throw new BugError(`Unknown command ${number} in the log: it was written by a newer version`);
   }
-  return { type, body: ENCODED[type].body(decodeMsgpack(data.subarray(1)), type) } as Command;
+  return { type, body: ENCODINGS[type].body(decodeMsgpack(data.subarray(1)), type) } as Command;
 }
 
-function readBack(entry: Uint8Array): Command | undefined {
+function verifyDecodable(entry: Uint8Array): Command | undefined {
   try {
     return decodeCommand(entry);
   } catch (error) {

@@ -1,15 +1,19 @@
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import type { Happening, Session } from "../../model/index.ts";
 
-/** What a server may want to know of a commit besides its result; the same on every server that applies it. */
+/** An event that a commit emits in addition to its result. Every server emits the same events. */
 export type StateEvent =
-  /** A session ended that held this key: nobody may lock it for `delayNs` (told only when above 0; 60 s at most). The state itself knows no time. */
+  /**
+   * The session that held this key ended, so the key cannot be locked for `delayNs`. Emitted only
+   * for a positive delay, which is at most 60 s. The state machine has no clock, so the server
+   * enforces the delay.
+   */
   | { readonly kind: "lock-freed"; readonly key: ByteString; readonly delayNs: number }
   | { readonly kind: "session-created"; readonly session: Session }
   | { readonly kind: "session-ended"; readonly id: string }
-  /** Tombstones were left at this index; to be reaped some time later with `kv.reap`. */
+  /** Tombstones were created at this index. `kv.reap` deletes them later. */
   | { readonly kind: "tombstone"; readonly index: number }
-  /** For whoever keeps a journal. */
+  /** An event to record in the journal. */
   | { readonly kind: "happened"; readonly what: Happening }
-  /** Another state stands in place of the one before: nothing that was told before holds any more. */
+  /** The state was replaced, which invalidates all earlier events. */
   | { readonly kind: "restored" };

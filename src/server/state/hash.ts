@@ -1,4 +1,7 @@
-/** 64 bits over all bytes, as text: two FNV-1a of 32 bits that begin differently. Against accidents, not against people. */
+/**
+ * Returns a 64-bit hex hash made of two differently seeded 32-bit FNV-1a-style hashes. Not
+ * cryptographic.
+ */
 export function hashChunks(chunks: Iterable<Uint8Array>): string {
   let a = 0x811c9dc5;
   let b = 0x9747b28c;

@@ -1,6 +1,6 @@
 export { FIRST_RECORDED_VERSION } from "./cluster-version.ts";
 export { dependsOnVersion, encodeCommand, entryVersion } from "./command-codec.ts";
-export type { Bodies, Command, CommandType, Results } from "./commands.ts";
+export type { CommandBodies, Command, CommandType, CommandResults } from "./commands.ts";
 export { upgradeRequiredError } from "./downgrade.ts";
 export type { StateEvent } from "./events.ts";
 export type { Indexed } from "./indexed.ts";
@@ -11,7 +11,7 @@ export { inspectSnapshot, type SnapshotSummary, type StateSnapshot, snapshotVers
 export { StateStore, type StateStoreOptions } from "./store.ts";
 export type { ServiceQuery } from "./tables/catalog-reader.ts";
 export type { VisibleRange } from "./tables/kv-reader.ts";
-export { uuidFault } from "./tables/session-id.ts";
+export { validateUuidFormat } from "./tables/session-id.ts";
 export type { SwarmView } from "./tables/swarm-reader.ts";
-export { isRead } from "./txn.ts";
+export { isReadOnlyOp } from "./txn.ts";
 export { WatchSet } from "./watch.ts";

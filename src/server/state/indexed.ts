@@ -1,20 +1,27 @@
-/** A read's value, and the index that a blocking query compares with and answers as `X-Consul-Index` (never 0). */
+/**
+ * The value of a read, and the index that blocking queries compare and report as `X-Consul-Index`
+ * (never 0).
+ */
 export interface Indexed<T> {
   readonly index: number;
   readonly value: T;
   /**
-   * What is answered instead, where Consul answers the index of whole tables: never below `index`, which moves with what was read alone, so that a
-   * client that comes back with it waits for news of that and of nothing else.
+   * The index to report instead, where Consul reports a table-wide index. It is never below
+   * `index`, which tracks only the data that was read, so a client that passes it back wakes only
+   * for changes to that data.
    */
   readonly shown?: number;
 }
 
-/** Consul answers 1 where nothing has ever been written: with 0 a blocking query would not wait. */
+/**
+ * Pairs a value with its index. Uses 1 instead of 0, as Consul does, because a query with index 0
+ * would not block.
+ */
 export function indexed<T>(index: number, value: T): Indexed<T> {
   return { index: Math.max(1, index), value };
 }
 
-/** The same with the index of whole tables to be shown. */
-export function indexedWithin<T>(index: number, shown: number, value: T): Indexed<T> {
+/** Like `indexed`, with a table-wide index to report to the client. */
+export function indexedWithTableIndex<T>(index: number, shown: number, value: T): Indexed<T> {
   return { index: Math.max(1, index), value, shown: Math.max(1, index, shown) };
 }

@@ -1,21 +1,35 @@
-/** A snapshot is handed on in pieces of this size: small against a network buffer, and made in about a millisecond. */
-export const snapshotChunkBytes = 64 * 1024;
-/** A record holds one row; a value comes through raft as one entry, whose own bound is far below this. Bounds what a garbled length can claim. */
-export const maxSnapshotRecordBytes = 256 * 1024 * 1024;
-/** Rows that a restore takes in before it lets the loop turn: some 3 microseconds each. */
-export const restoreRowsPerTurn = 500;
-/** Removals from the catalog that are kept in mind, some 300 bytes each; of more the oldest are forgotten until so many are left. */
-export const REMOVALS_KEPT = 16_384;
-export const REMOVALS_SPARED = 12_288;
-/** Characters of a check's output that go with the news of its status. */
-export const MAX_REASON = 300;
-/** Changes of tasks remembered for a node, 16 bytes each. A node that has missed more gets a list of all its tasks. */
-export const maxAssignmentHistory = 128;
 /**
- * While thousands of tasks change, a node that has been told of some pauses before it asks again, so that each answer and each report carries several. Changes count
- * less with their age, by this time constant. Each one above the calm number adds a millisecond, up to so much for each node of the cluster, and to the longest pause.
+ * Size of a snapshot chunk. Small relative to a network buffer, and produced in about a
+ * millisecond.
  */
-export const assignmentLoadMs = 3_000;
-export const calmAssignmentLoad = 1_200;
-export const assignmentPausePerNodeMs = 2;
-export const maxAssignmentPauseMs = 5_000;
+export const SNAPSHOT_CHUNK_BYTES = 64 * 1024;
+/**
+ * Rejects a corrupt record length. A record holds one row, which Raft's entry size limit keeps far
+ * below this.
+ */
+export const MAX_SNAPSHOT_RECORD_BYTES = 256 * 1024 * 1024;
+/** Rows that a restore loads (about 3 µs each) before it yields to the event loop. */
+export const RESTORE_ROWS_PER_TICK = 500;
+/**
+ * Maximum number of catalog removal records (about 300 bytes each). Above it, the oldest are
+ * evicted down to `REMOVALS_AFTER_EVICTION`.
+ */
+export const MAX_REMOVALS = 16_384;
+export const REMOVALS_AFTER_EVICTION = 12_288;
+/** Maximum characters of check output in a status change event. */
+export const MAX_EVENT_OUTPUT_LENGTH = 300;
+/**
+ * Task changes retained per node, 16 bytes each. A node that misses more receives its full task
+ * list.
+ */
+export const MAX_ASSIGNMENT_HISTORY = 128;
+/**
+ * Backpressure for assignment polling. When many tasks change, nodes pause between polls so that
+ * responses and reports are batched. The load is a count of changes that decays with this time
+ * constant. Each change above the threshold adds 1 ms of pause, up to a per-node allowance and an
+ * absolute maximum.
+ */
+export const ASSIGNMENT_LOAD_DECAY_MS = 3_000;
+export const ASSIGNMENT_LOAD_THRESHOLD = 1_200;
+export const ASSIGNMENT_PAUSE_PER_NODE_MS = 2;
+export const MAX_ASSIGNMENT_PAUSE_MS = 5_000;

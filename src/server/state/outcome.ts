@@ -1,19 +1,22 @@
 import type { ErrorCode } from "../../lib/util/errors.ts";
 
 /**
- * What a write came to. `refused` is an outcome, not an error: the store looked, and its rules forbid it; `message` is Consul's text.
- * Nothing was changed then. `code` is there where whoever asked goes on in another way.
+ * The result of a write. `toRejectedOutcome` means that the store's rules rejected it and nothing changed.
+ * `message` matches Consul's, and `code` is set if the caller handles the case specially.
  */
-export type Outcome<T> = { readonly kind: "done"; readonly value: T } | Refused;
-export interface Refused {
+export type Outcome<T> = { readonly kind: "done"; readonly value: T } | RejectedOutcome;
+export interface RejectedOutcome {
   readonly kind: "refused";
   readonly message: string;
   readonly code?: ErrorCode;
 }
 
-/** What was asked is against a rule of the store; the text is Consul's. Thrown by appliers, caught by `apply`, which rolls back. */
-export class Refusal extends Error {
-  override readonly name = "Refusal";
+/**
+ * Thrown by a command that violates a rule of the store, with Consul's message. `apply` catches it
+ * and rolls back.
+ */
+export class CommandRejectedError extends Error {
+  override readonly name = "CommandRejectedError";
   readonly code: ErrorCode | undefined;
 
   constructor(message: string, code?: ErrorCode) {
@@ -22,7 +25,7 @@ export class Refusal extends Error {
   }
 }
 
-export function refused({ message, code }: Refusal): Refused {
+export function toRejectedOutcome({ message, code }: CommandRejectedError): RejectedOutcome {
   return code === undefined ? { kind: "refused", message } : { kind: "refused", message, code };
 }
 

@@ -85,7 +85,7 @@ function keepTokens(transfer: MembershipTransfer): void {
 
   const caller = current.objects.rows.aclTokens.get(callerTokenId);
   if (nodeTokens.length === 0 || caller === undefined || !caller.policies.some(({ id }) => id === MANAGEMENT_POLICY_ID)) return;
-  if (restored.objects.idOf("aclTokens", caller.secretId) !== undefined) return;
+  if (restored.objects.findId("aclTokens", caller.secretId) !== undefined) return;
   putRow(transfer, "aclTokens", caller);
   // A backup without ACLs must not reopen `acl bootstrap` to anonymous callers.
   if (restored.indexes.rows.get(TOPIC.aclBootstrap) === undefined) restored.indexes.rows.set(TOPIC.aclBootstrap, index);

@@ -8,11 +8,14 @@ interface KeepOptions {
   readonly tokenId: string;
 }
 
-/** One step of a restore. All of it goes through the log, so that every server comes to the same state at the same index, whatever fails in between. */
+/**
+ * One step of a restore. All steps go through the log, so every server reaches the same state at
+ * the same index despite failures.
+ */
 export type RestoreStep =
-  /** Begins anew; what another one has brought so far is forgotten. */
+  /** Starts a restore and discards any other one in progress. */
   | { readonly step: "begin"; readonly id: string }
-  /** The next piece of a snapshot of the state; `number` counts from 0. */
+  /** The next chunk of the snapshot. `number` starts at 0. */
   | { readonly step: "chunk"; readonly id: string; readonly number: number; readonly bytes: Uint8Array }
   /**
    * Replaces the state with the staged one. With `keep`, the cluster keeps its membership and the
@@ -21,7 +24,7 @@ export type RestoreStep =
   | { readonly step: "commit"; readonly id: string; readonly chunks: number; readonly keep?: KeepOptions | undefined }
   | { readonly step: "abort"; readonly id: string };
 
-export const restoreStepShape: Shape<RestoreStep> = variants<RestoreStep>("step", {
+export const restoreStepSchema: Shape<RestoreStep> = variants<RestoreStep>("step", {
   begin: record<RestoreStep & { readonly step: "begin" }>({ step: oneOf("begin"), id: text }),
   chunk: record<RestoreStep & { readonly step: "chunk" }>({ step: oneOf("chunk"), id: text, number: whole, bytes }),
   commit: record<RestoreStep & { readonly step: "commit" }>({

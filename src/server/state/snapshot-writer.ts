@@ -1,12 +1,18 @@
 import { encodeMsgpack } from "../../lib/util/msgpack.ts";
 import type { KvEntry } from "../../model/index.ts";
-import { snapshotChunkBytes } from "./limits.ts";
-import { KV_HEAD_BYTES } from "./tables/kv-record.ts";
+import { SNAPSHOT_CHUNK_BYTES } from "./limits.ts";
+import { KV_HEADER_BYTES } from "./tables/kv-record.ts";
 
-/** Kind (one byte), length (four, big-endian), then the value: MessagePack, but of a key the layout of `tables/kv-record.ts`. */
-export const HEAD_BYTES = 5;
+/**
+ * A record header is a one-byte type and a four-byte big-endian length. The body is MessagePack,
+ * except for KV entries (see `tables/kv-record.ts`).
+ */
+export const RECORD_HEADER_BYTES = 5;
 
-/** Writes records one behind the other into a piece of memory that is handed on when it is full. Keys go in without any object in between. */
+/**
+ * Appends snapshot records to a buffer that the caller takes in chunks. KV entries are written
+ * directly, without intermediate objects.
+ */
 export class ChunkWriter {
   #buffer = Buffer.allocUnsafe(0);
   #size = 0;
@@ -17,7 +23,7 @@ export class ChunkWriter {
     return this.#size;
   }
 
-  /** Records so far. */
+  /** Number of records written. */
   get records(): number {
     return this.#records;
   }
@@ -28,12 +34,12 @@ export class ChunkWriter {
     this.#buffer.set(body, at);
   }
 
-  /** A record whose body is encoded already. */
-  addPieces(record: number, pieces: readonly Uint8Array[]): void {
+  /** Appends a record whose body is already encoded. */
+  addEncoded(record: number, chunks: readonly Uint8Array[]): void {
     let length = 0;
-    for (const piece of pieces) length += piece.length;
+    for (const chunk of chunks) length += chunk.length;
     let at = this.#begin(record, length);
-    for (const piece of pieces) {
+    for (const piece of chunks) {
       this.#buffer.set(piece, at);
       at += piece.length;
     }
@@ -41,7 +47,7 @@ export class ChunkWriter {
 
   addKv(record: number, entry: KvEntry): void {
     const { key, value, session } = entry;
-    const head = this.#begin(record, KV_HEAD_BYTES + key.length + value.length + session.length);
+    const head = this.#begin(record, KV_HEADER_BYTES + key.length + value.length + session.length);
     const to = this.#buffer;
     to.writeUInt32BE(key.length, head);
     to.writeUInt32BE(value.length, head + 4);
@@ -51,13 +57,13 @@ export class ChunkWriter {
     to.writeDoubleBE(entry.lockIndex, head + 20);
     to.writeDoubleBE(entry.createIndex, head + 28);
     to.writeDoubleBE(entry.modifyIndex, head + 36);
-    const texts = head + KV_HEAD_BYTES;
+    const texts = head + KV_HEADER_BYTES;
     to.write(key, texts, "latin1");
     to.write(value, texts + key.length, "latin1");
     if (session !== "") to.write(session, texts + key.length + value.length, "latin1");
   }
 
-  /** What has been written since the last call; nobody writes to it any more. */
+  /** Returns the bytes written since the last call. The caller owns the buffer. */
   take(): Buffer {
     const chunk = this.#buffer.subarray(0, this.#size);
     this.#buffer = Buffer.allocUnsafe(0);
@@ -65,20 +71,20 @@ export class ChunkWriter {
     return chunk;
   }
 
-  /** Writes a record's head and gives the place of its body. */
+  /** Writes a record header and returns the offset of the body. */
   #begin(record: number, length: number): number {
     const at = this.#size;
-    const end = at + HEAD_BYTES + length;
+    const end = at + RECORD_HEADER_BYTES + length;
     if (end > this.#buffer.length) this.#grow(end);
     this.#buffer[at] = record;
     this.#buffer.writeUInt32BE(length, at + 1);
     this.#size = end;
     this.#records += 1;
-    return at + HEAD_BYTES;
+    return at + RECORD_HEADER_BYTES;
   }
 
   #grow(needed: number): void {
-    const larger = Buffer.allocUnsafe(Math.max(needed, snapshotChunkBytes + snapshotChunkBytes / 8, this.#buffer.length * 2));
+    const larger = Buffer.allocUnsafe(Math.max(needed, SNAPSHOT_CHUNK_BYTES + SNAPSHOT_CHUNK_BYTES / 8, this.#buffer.length * 2));
     this.#buffer.copy(larger, 0, 0, this.#size);
     this.#buffer = larger;
   }

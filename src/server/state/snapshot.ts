@@ -2,37 +2,43 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { decodeMsgpack } from "../../lib/util/msgpack.ts";
 import { bytes, record, text, whole } from "../../lib/util/shape.ts";
 import { FIRST_RECORDED_VERSION } from "./cluster-version.ts";
-import { snapshotChunkBytes } from "./limits.ts";
-import { END, HEADER, RecordReader, SNAPSHOT_FORMAT, type SnapshotRecord, STAGED } from "./snapshot-format.ts";
-import { ChunkWriter, HEAD_BYTES } from "./snapshot-writer.ts";
-import type { Stored } from "./tables/table.ts";
+import { SNAPSHOT_CHUNK_BYTES } from "./limits.ts";
+import { END_RECORD, HEADER_RECORD, RecordReader, SNAPSHOT_FORMAT, type SnapshotRecord, STAGED_RECORD } from "./snapshot-format.ts";
+import { ChunkWriter, RECORD_HEADER_BYTES } from "./snapshot-writer.ts";
+import type { SnapshotTable } from "./tables/table.ts";
 import type { Tables } from "./tables/tables.ts";
 
-/** The state as of one moment, to be written while it goes on changing. What raft's `StateSnapshot` port asks for. */
+/**
+ * A point-in-time view of the state that can be serialized while writes continue. Implements Raft's
+ * `StateSnapshot` interface.
+ */
 export interface StateSnapshot {
-  /** Pieces of 64 KiB or so (more where a single row is larger), each made in a millisecond or two. */
+  /**
+   * Yields chunks of about 64 KiB (more for a large row). Each takes a millisecond or two to
+   * produce.
+   */
   chunks(): Iterable<Uint8Array>;
-  /** Lets go of the old nodes; `chunks` ends then. */
+  /** Releases the frozen tree nodes and ends `chunks`. */
   release(): void;
 }
 
 interface Header {
   readonly format: number;
-  /** Of the last command in it. */
+  /** Index of the last command in the snapshot. */
   readonly index: number;
-  /** How far the state's indexes are ahead of raft's: see `StateStore`. */
+  /** Offset of state indexes from Raft indexes; see `StateStore`. */
   readonly ahead: number;
 }
 interface Staged {
   readonly id: string;
   readonly bytes: Uint8Array;
 }
-const headerShape = record<Header>({ format: whole, index: whole, ahead: (value, path) => (value === undefined ? 0 : whole(value, path)) });
-const formatShape = record<Pick<Header, "format">>({ format: whole });
-const stagedShape = record<Staged>({ id: text, bytes });
-const endShape = record<{ readonly records: number }>({ records: whole });
+const headerSchema = record<Header>({ format: whole, index: whole, ahead: (value, path) => (value === undefined ? 0 : whole(value, path)) });
+const formatSchema = record<Pick<Header, "format">>({ format: whole });
+const stagedSchema = record<Staged>({ id: text, bytes });
+const endSchema = record<{ readonly records: number }>({ records: whole });
 
-/** Takes the roots, at once. */
+/** Takes a snapshot synchronously by freezing the roots of the trees. */
 export function takeSnapshot(
   tables: Tables,
   at: { readonly index: number; readonly ahead: number; readonly staged: readonly Staged[]; readonly clusterVersion: number },
@@ -42,14 +48,14 @@ export function takeSnapshot(
   return {
     *chunks() {
       const writer = new ChunkWriter();
-      writer.add(HEADER, { format: Math.max(1, clusterVersion), index, ahead } satisfies Header);
+      writer.add(HEADER_RECORD, { format: Math.max(1, clusterVersion), index, ahead } satisfies Header);
       for (const write of sections ?? []) {
         for (const _ of write(writer)) {
           if (sections === undefined) return;
-          if (writer.size >= snapshotChunkBytes) yield writer.take();
+          if (writer.size >= SNAPSHOT_CHUNK_BYTES) yield writer.take();
         }
       }
-      writer.add(END, { records: writer.records });
+      writer.add(END_RECORD, { records: writer.records });
       yield writer.take();
     },
     release() {
@@ -60,19 +66,19 @@ export function takeSnapshot(
 
 function writeStaged(staged: readonly Staged[]): (to: ChunkWriter) => Iterable<unknown> {
   return function* (to) {
-    for (const piece of staged) {
-      to.add(STAGED, piece);
+    for (const chunk of staged) {
+      to.add(STAGED_RECORD, chunk);
       yield;
     }
   };
 }
 
-/** Builds tables from the records of a snapshot, one by one. Throws `KvorumError` with code `corrupt`. */
+/** Builds tables from the records of a snapshot, one by one. Throws `KvorumError` with code `corruptSnapshotError`. */
 export class SnapshotLoader {
-  readonly #tables: ReadonlyMap<number, Stored>;
+  readonly #tables: ReadonlyMap<number, SnapshotTable>;
   #records = 0;
   #header: Header | undefined;
-  /** Pieces of a restore that was under way. */
+  /** Chunks of a restore that was in progress. */
   readonly staged: Staged[] = [];
   #ended = false;
 
@@ -81,25 +87,25 @@ export class SnapshotLoader {
   }
 
   take({ number, name, body }: SnapshotRecord): void {
-    if (this.#ended) throw corrupt("bytes after its end");
-    if ((number === HEADER) !== (this.#records === 0)) throw corrupt("its header is not at its beginning");
+    if (this.#ended) throw corruptSnapshotError("unexpected data after the end record");
+    if ((number === HEADER_RECORD) !== (this.#records === 0)) throw corruptSnapshotError("the header is missing or misplaced");
     this.#records += 1;
     const table = this.#tables.get(number);
     if (table !== undefined) table.load(body, name);
-    else if (number === HEADER) this.#header = headerOf(body);
-    else if (number === STAGED) this.staged.push(stagedShape(decodeMsgpack(body), "staged"));
+    else if (number === HEADER_RECORD) this.#header = decodeHeader(body);
+    else if (number === STAGED_RECORD) this.staged.push(stagedSchema(decodeMsgpack(body), "staged"));
     else this.#end(body);
   }
 
-  /** When all has been read: what stands at its beginning. */
+  /** Checks that the snapshot is complete and returns its header. */
   finish(pendingBytes: number): Header {
-    if (!this.#ended || pendingBytes > 0 || this.#header === undefined) throw corrupt("it is cut short");
+    if (!this.#ended || pendingBytes > 0 || this.#header === undefined) throw corruptSnapshotError("it is cut short");
     return this.#header;
   }
 
   #end(body: Uint8Array): void {
-    const { records } = endShape(decodeMsgpack(body), "end");
-    if (records !== this.#records - 1) throw corrupt(`it has ${this.#records - 1} records of ${records}`);
+    const { records } = endSchema(decodeMsgpack(body), "end");
+    if (records !== this.#records - 1) throw corruptSnapshotError(`it has ${this.#records - 1} records of ${records}`);
     this.#ended = true;
   }
 }
@@ -116,7 +122,7 @@ export function recordedVersion(format: number): number {
 export function snapshotVersion(firstChunk: Uint8Array): number {
   try {
     const [first] = new RecordReader().push(firstChunk);
-    return first?.number === HEADER ? recordedVersion(headerOf(first.body).format) : 0;
+    return first?.number === HEADER_RECORD ? recordedVersion(decodeHeader(first.body).format) : 0;
   } catch (error) {
     if (error instanceof KvorumError && error.code === "corrupt") return 0;
     throw error;
@@ -129,12 +135,12 @@ export interface SnapshotSummary {
   /** Index of the last command in it. */
   readonly index: number;
   readonly format: number;
-  /** In the order in which they stand. */
+  /** Statistics per record type, in snapshot order. */
   readonly kinds: readonly { readonly kind: string; readonly count: number; readonly sizeBytes: number }[];
   readonly sizeBytes: number;
 }
 
-/** Counts what is in a snapshot, without building it. Throws `KvorumError` with code `corrupt`. */
+/** Summarizes a snapshot without loading it. Throws `KvorumError` with code `corruptSnapshotError`. */
 export async function inspectSnapshot(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<SnapshotSummary> {
   const kinds = new Map<string, { count: number; sizeBytes: number }>();
   const reader = new RecordReader();
@@ -142,26 +148,26 @@ export async function inspectSnapshot(chunks: AsyncIterable<Uint8Array> | Iterab
   let sizeBytes = 0;
   for await (const chunk of chunks) {
     for (const { number, name, body } of reader.push(chunk)) {
-      if (number === HEADER) header = headerOf(body);
-      const size = HEAD_BYTES + body.length;
+      if (number === HEADER_RECORD) header = decodeHeader(body);
+      const size = RECORD_HEADER_BYTES + body.length;
       const sum = kinds.get(name) ?? { count: 0, sizeBytes: 0 };
       kinds.set(name, { count: sum.count + 1, sizeBytes: sum.sizeBytes + size });
       sizeBytes += size;
     }
   }
-  if (header === undefined || !kinds.has("end") || reader.pendingBytes > 0) throw corrupt("it is cut short");
+  if (header === undefined || !kinds.has("end") || reader.pendingBytes > 0) throw corruptSnapshotError("it is cut short");
   const logVersion = Math.max(recordedVersion(header.format), kinds.has("objects") ? 1 : 0);
   return { ...header, logVersion, kinds: [...kinds].map(([kind, sum]) => ({ kind, ...sum })), sizeBytes };
 }
 
-function headerOf(body: Uint8Array): Header {
+function decodeHeader(body: Uint8Array): Header {
   const value = decodeMsgpack(body);
-  // First of all: what else stands in a newer header is not for us to judge.
-  const { format } = formatShape(value, "header");
-  if (format > SNAPSHOT_FORMAT) throw corrupt(`its format ${format} is newer than ${SNAPSHOT_FORMAT}`);
-  return headerShape(value, "header");
+  // Check the format first, because a newer header may have a different schema.
+  const { format } = formatSchema(value, "header");
+  if (format > SNAPSHOT_FORMAT) throw corruptSnapshotError(`its format ${format} is newer than ${SNAPSHOT_FORMAT}`);
+  return headerSchema(value, "header");
 }
 
-function corrupt(why: string): KvorumError {
-  return new KvorumError("corrupt", `Cannot read snapshot: ${why}`);
+function corruptSnapshotError(reason: string): KvorumError {
+  return new KvorumError("corrupt", `Cannot read snapshot: ${reason}`);
 }

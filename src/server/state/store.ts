@@ -3,19 +3,19 @@ import type { AutopilotConfig, TxnAnswer, TxnOp } from "../../model/index.ts";
 import { versionOfTables } from "./cluster-version.ts";
 import type { CommandDefinition } from "./command.ts";
 import { decodeCommand } from "./command-codec.ts";
-import { type Bodies, COMMANDS, type Command, type CommandType, type Results, type TableCommandType } from "./commands.ts";
+import { type CommandBodies, COMMANDS, type Command, type CommandType, type CommandResults, type TableCommandType } from "./commands.ts";
 import type { StateEvent } from "./events.ts";
 import { hashChunks } from "./hash.ts";
 import { type Indexed, indexed } from "./indexed.ts";
-import { restoreRowsPerTurn } from "./limits.ts";
+import { RESTORE_ROWS_PER_TICK } from "./limits.ts";
 import { LOG_VERSION } from "./log-version.ts";
-import { DONE, Refusal, type Refused, refused } from "./outcome.ts";
-import type { Reading } from "./reading.ts";
+import { DONE, CommandRejectedError, type RejectedOutcome, toRejectedOutcome } from "./outcome.ts";
+import type { ReadSource } from "./read-source.ts";
 import { invalidatesCredentials, keepMembership } from "./restore-membership.ts";
 import type { RestoreStep } from "./restore-step.ts";
 import { recordedVersion, SnapshotLoader, type StateSnapshot, takeSnapshot } from "./snapshot.ts";
 import { RecordReader } from "./snapshot-format.ts";
-import { Staging } from "./staging.ts";
+import { StagedRestore } from "./staging.ts";
 import { AclReader } from "./tables/acl-reader.ts";
 import { readAutopilot } from "./tables/autopilot.ts";
 import { CatalogReader } from "./tables/catalog-reader.ts";
@@ -29,18 +29,21 @@ import { SessionReader } from "./tables/sessions.ts";
 import { SwarmReader } from "./tables/swarm-reader.ts";
 import { Tables } from "./tables/tables.ts";
 import { WriteTx } from "./tx.ts";
-import { isRead, runTxn } from "./txn.ts";
+import { isReadOnlyOp, runTxn } from "./txn.ts";
 import { WatchHub, type WatchSet } from "./watch.ts";
 
 export interface StateStoreOptions {
-  /** Called by `apply` after a command has been committed, when there is something to tell. Must not throw. */
+  /** Called by `apply` after a command commits, if it emitted events. Must not throw. */
   readonly onEvents?: (events: readonly StateEvent[]) => void;
-  /** Lets the loop turn; awaited by `restore` every millisecond or two of work. */
+  /** Yields to the event loop. `restore` awaits it after every millisecond or two of work. */
   readonly pause: () => Promise<void>;
 }
 
-/** The replicated state and raft's `StateMachine`. One writer (raft's driver); readers run in between, in the same thread, and never wait. */
-export class StateStore implements Reading {
+/**
+ * The replicated state, which implements Raft's `StateMachine`. The Raft driver is the only writer.
+ * Readers run on the same thread between writes and never block.
+ */
+export class StateStore implements ReadSource {
   readonly kv = new KvReader(this);
   readonly sessions = new SessionReader(this);
   readonly catalog = new CatalogReader(this);
@@ -50,15 +53,18 @@ export class StateStore implements Reading {
   readonly coordinates = new CoordinateReader(this);
   readonly swarm = new SwarmReader(this);
   readonly acl = new AclReader(this);
-  /** For the readers of this room. */
+  /** For use by this module's readers. */
   readonly hub = new WatchHub();
   readonly #options: StateStoreOptions;
   #tables = new Tables();
   #lastIndex = 0;
   #catalogIndex = 0;
-  /** Indexes never go back, also when a state is restored that was further on than this log: from then on they run ahead of raft's by so much. */
-  #ahead = 0;
-  #staging: Staging | undefined;
+  /**
+   * Offset of state indexes from Raft indexes. It keeps indexes monotonic after restoring a
+   * snapshot that is ahead of this log.
+   */
+  #indexOffset = 0;
+  #staging: StagedRestore | undefined;
   #generation = 0;
   /** Set by `version.raise`. It describes the servers, so restoring a backup leaves it alone. */
   #recordedVersion = 0;
@@ -67,12 +73,12 @@ export class StateStore implements Reading {
     this.#options = options;
   }
 
-  /** For the readers of this room: another object after a restore. */
+  /** The current tables, for this module's readers. A restore replaces this object. */
   get tables(): Tables {
     return this.#tables;
   }
 
-  /** Grows when the state is replaced by another one: what was read before says nothing about what is there now. */
+  /** Increases when the state is replaced, which invalidates all earlier reads. */
   get generation(): number {
     return this.#generation;
   }
@@ -82,7 +88,7 @@ export class StateStore implements Reading {
     return this.#recordedVersion > 0 ? this.#recordedVersion : versionOfTables(this.#tables);
   }
 
-  /** The id of a restore that has begun and not ended. */
+  /** The ID of the restore in progress, if any. */
   get restoring(): string | undefined {
     return this.#staging?.id;
   }
@@ -92,12 +98,12 @@ export class StateStore implements Reading {
     return this.#staging !== undefined && invalidatesCredentials(this.#tables, this.#staging.tables);
   }
 
-  /** Index of the last command applied, 0 at first. */
+  /** Index of the last applied command, or 0. */
   get lastIndex(): number {
     return this.#lastIndex;
   }
 
-  /** Index of the last command that may have changed more than keys. */
+  /** Index of the last command that may have changed anything other than KV data. */
   get catalogIndex(): number {
     return this.#catalogIndex;
   }
@@ -106,23 +112,24 @@ export class StateStore implements Reading {
     return readAutopilot(this, watch);
   }
 
-  /** When the oldest removal that is kept in mind was made, in milliseconds since 1970. */
+  /** Returns the Unix time in milliseconds of the oldest catalog removal record. */
   oldestRemoval(): number | undefined {
     return oldestRemoval(this.#tables);
   }
 
-  /** A transaction of reads only. Its index is that of the state. */
+  /** Runs a read-only transaction and returns the result with the state's last index. */
   readTxn(ops: readonly TxnOp[]): Indexed<TxnAnswer> {
-    assert(ops.every(isRead), "a read-only transaction does not write");
+    assert(ops.every(isReadOnlyOp), "a read-only transaction does not write");
     return indexed(this.#lastIndex, runTxn(new WriteTx(this.#tables, this.#lastIndex, this.#recordedVersion), ops));
   }
 
   /**
-   * Applies one command and gives its result, one of `Results`. Throws `BugError` for a command that this version does not know, and
-   * `KvorumError` with code `corrupt` for one that cannot be read: the log is not to be followed any further then.
+   * Applies one command and returns its result (see `CommandResults`). Throws `BugError` for an
+   * unknown command and `KvorumError` with code `corrupt` for an unreadable one. The caller must
+   * then stop applying the log.
    */
   apply(raftIndex: number, data: Uint8Array): unknown {
-    const index = raftIndex + this.#ahead;
+    const index = raftIndex + this.#indexOffset;
     assert(index > this.#lastIndex, "commands are applied once each, in order");
     this.#lastIndex = index;
     const command = decodeCommand(data);
@@ -132,22 +139,22 @@ export class StateStore implements Reading {
     return command.type === "restore" ? this.#restoreStep(command.body) : this.#run(index, command);
   }
 
-  /** Wakes, once each, whoever waits for something that changed. */
+  /** Wakes each watcher of changed data once. */
   applied(_upTo: number): void {
     this.hub.flush();
   }
 
-  /** The roots as of the last `apply`, at once. */
+  /** Takes a snapshot as of the last `apply`, synchronously. */
   snapshot(): StateSnapshot {
     const staging = this.#staging;
-    // The first, empty one stands for the beginning alone.
+    // An empty first chunk marks that the restore has begun.
     const staged = staging === undefined ? [] : [new Uint8Array(0), ...staging.chunks].map((bytes) => ({ id: staging.id, bytes }));
-    return takeSnapshot(this.#tables, { index: this.#lastIndex, ahead: this.#ahead, staged, clusterVersion: this.#recordedVersion });
+    return takeSnapshot(this.#tables, { index: this.#lastIndex, ahead: this.#indexOffset, staged, clusterVersion: this.#recordedVersion });
   }
 
   /**
-   * Builds a second state beside this one, then puts it in its place and wakes everybody who waits. Until then, and for good when it rejects
-   * (`corrupt`), the old one stands.
+   * Loads a snapshot into new tables, then swaps them in and wakes all watchers. The old state
+   * remains until then, and is kept if loading fails with `corrupt`.
    */
   async restore(read: () => Promise<Uint8Array>, meta: { readonly index: number }): Promise<void> {
     const tables = new Tables();
@@ -157,34 +164,34 @@ export class StateStore implements Reading {
     for (let chunk = await read(); chunk.length > 0; chunk = await read()) {
       for (const row of reader.push(chunk)) {
         loader.take(row);
-        if (++rows % restoreRowsPerTurn === 0) await this.#options.pause();
+        if (++rows % RESTORE_ROWS_PER_TICK === 0) await this.#options.pause();
       }
     }
     const { ahead, format } = loader.finish(reader.pendingBytes);
-    this.#ahead = ahead;
+    this.#indexOffset = ahead;
     this.#recordedVersion = recordedVersion(format);
-    this.#lastIndex = meta.index + this.#ahead;
-    this.#staging = await this.#stagedAgain(loader);
+    this.#lastIndex = meta.index + this.#indexOffset;
+    this.#staging = await this.#reloadStaging(loader);
     this.#replace(tables);
     this.hub.flush();
   }
 
-  /** A text that is equal on two stores exactly if their states are (but for chance). Walks all of it: for tests. */
+  /** Returns a hash of the entire state, for comparing stores in tests. */
   stateHash(): string {
     return hashChunks(takeSnapshot(this.#tables, { index: 0, ahead: 0, staged: [], clusterVersion: 0 }).chunks());
   }
 
-  async #stagedAgain(loader: SnapshotLoader): Promise<Staging | undefined> {
-    let staging: Staging | undefined;
+  async #reloadStaging(loader: SnapshotLoader): Promise<StagedRestore | undefined> {
+    let staging: StagedRestore | undefined;
     for (const { id, bytes } of loader.staged) {
-      staging ??= new Staging(id);
+      staging ??= new StagedRestore(id);
       if (bytes.length > 0) staging.take(staging.chunks.length, bytes);
       await this.#options.pause();
     }
     return staging;
   }
 
-  #raiseVersion(version: number): Results["version.raise"] {
+  #raiseVersion(version: number): CommandResults["version.raise"] {
     assert(version <= LOG_VERSION, `the cluster uses log version ${version}; upgrade this server`);
     this.#recordedVersion = Math.max(this.#recordedVersion, version);
     return DONE;
@@ -193,13 +200,13 @@ export class StateStore implements Reading {
   #replace(tables: Tables): void {
     this.#tables = tables;
     this.#generation += 1;
-    this.hub.abandon();
+    this.hub.invalidateAll();
     this.#options.onEvents?.([{ kind: "restored" }]);
   }
 
-  #restoreStep(step: RestoreStep): Results["restore"] {
+  #restoreStep(step: RestoreStep): CommandResults["restore"] {
     if (step.step === "begin") {
-      this.#staging = new Staging(step.id);
+      this.#staging = new StagedRestore(step.id);
       return DONE;
     }
     const staging = this.#staging;
@@ -220,29 +227,29 @@ export class StateStore implements Reading {
       this.#staging = undefined;
       return DONE;
     } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
+      if (!(error instanceof CommandRejectedError)) throw error;
       this.#staging = undefined;
-      return refused(error);
+      return toRejectedOutcome(error);
     }
   }
 
-  #commitRestore(staging: Staging, { chunks, keep }: RestoreStep & { readonly step: "commit" }): void {
+  #commitRestore(staging: StagedRestore, { chunks, keep }: RestoreStep & { readonly step: "commit" }): void {
     const { tables, index } = staging.finish(chunks);
     markRestored(tables);
     if (index >= this.#lastIndex) {
-      this.#ahead += index + 1 - this.#lastIndex;
+      this.#indexOffset += index + 1 - this.#lastIndex;
       this.#lastIndex = index + 1;
     }
     if (keep !== undefined) keepMembership({ current: this.#tables, restored: tables, index: this.#lastIndex, callerTokenId: keep.tokenId });
     this.#replace(tables);
   }
 
-  #run<T extends TableCommandType>(index: number, command: Command<T>): Results[T] | Refused {
+  #run<T extends TableCommandType>(index: number, command: Command<T>): CommandResults[T] | RejectedOutcome {
     const tx = new WriteTx(this.#tables, index, this.#recordedVersion);
-    const point = definitionOf(command.type).neverHalfDone === true ? undefined : this.#tables.save();
-    const result = attempt(tx, command);
+    const savePoint = getCommandDefinition(command.type).neverHalfDone === true ? undefined : this.#tables.save();
+    const result = tryApply(tx, command);
     if (isFailure(result)) {
-      if (point !== undefined) this.#tables.rollBack(point);
+      if (savePoint !== undefined) this.#tables.rollBack(savePoint);
       return result;
     }
     tx.commit(this.hub);
@@ -251,21 +258,21 @@ export class StateStore implements Reading {
   }
 }
 
-function attempt<T extends TableCommandType>(tx: WriteTx, command: Command<T>): Results[T] | Refused {
+function tryApply<T extends TableCommandType>(tx: WriteTx, command: Command<T>): CommandResults[T] | RejectedOutcome {
   try {
-    return definitionOf(command.type).apply(tx, command.body);
+    return getCommandDefinition(command.type).apply(tx, command.body);
   } catch (error) {
-    if (error instanceof Refusal) return refused(error);
+    if (error instanceof CommandRejectedError) return toRejectedOutcome(error);
     throw error;
   }
 }
 
-/** Each command's own functions take its own body; which one it is, is not known here. */
-function definitionOf<T extends TableCommandType>(type: T): CommandDefinition<Bodies[T], Results[T]> {
-  return COMMANDS[type] as unknown as CommandDefinition<Bodies[T], Results[T]>;
+/** Returns a command's definition, typed by its body and result. */
+function getCommandDefinition<T extends TableCommandType>(type: T): CommandDefinition<CommandBodies[T], CommandResults[T]> {
+  return COMMANDS[type] as unknown as CommandDefinition<CommandBodies[T], CommandResults[T]>;
 }
 
-/** A refusal, or a transaction with errors: all that it did is to be undone. */
-function isFailure(result: Results[CommandType]): boolean {
+/** Returns true for a rejection or a transaction with errors, whose changes must be rolled back. */
+function isFailure(result: CommandResults[CommandType]): boolean {
   return "errors" in result ? result.errors.length > 0 : result.kind === "refused";
 }

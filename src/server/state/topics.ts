@@ -1,10 +1,12 @@
-/** Names of what can be watched beside keys; a writer changes what a reader watches. */
+/**
+ * Watchable topics for everything other than KV keys. Writers notify the topics that readers watch.
+ */
 export const TOPIC = {
   nodes: "nodes",
-  /** The row of a node, and its services. */
+  /** A node and its services. */
   node: (folded: string): string => `node ${folded}`,
   services: "services",
-  /** Names of services, and tags of their instances. */
+  /** Service names and instance tags. */
   serviceNames: "names of services",
   /** Instances of a service, their nodes and checks. */
   service: (folded: string): string => `service ${folded}`,
@@ -24,16 +26,19 @@ export const TOPIC = {
   coordinates: "coordinates",
   coordinatesOfNode: (folded: string): string => `coordinates of node ${folded}`,
   autopilot: "autopilot",
-  /** A generic table. */
+  /** An object table. */
   objects: (table: string): string => `table ${table}`,
-  /** When access control got its last management token of the old kind: the first one, above all. */
+  /** The most recent creation of a legacy-type management token, normally by ACL bootstrap. */
   aclBootstrap: "bootstrap of access control",
-  /** What a node of the orchestrator has to run. Joined, which gives a flat string: it is a key of a tree, and is looked up with each task. */
+  /**
+   * A swarm node's assignments. Uses `join` to get a flat string, because it is a tree key that is
+   * looked up for every task.
+   */
   assignments: (nodeId: string): string => ["assignments of ", nodeId].join(""),
-  /** Networks that containers can be attached to by hand. */
+  /** Networks that standalone containers can attach to. */
   attachable: "attachable networks",
-  /** A network of the orchestrator, and who is on it. */
+  /** A swarm network and its members. */
   network: (id: string): string => `network ${id}`,
-  /** How the orchestrator's nodes reach each other. */
+  /** The addresses and tunnel keys of swarm nodes. */
   nodePlaces: "places of nodes",
 } as const;

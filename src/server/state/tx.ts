@@ -3,8 +3,8 @@ import type { TableName, Tables } from "./tables/tables.ts";
 import type { WatchHub } from "./watch.ts";
 
 /**
- * One command at work: the only way in which tables change. It gathers what is to be told (changes to watchers, events to the server),
- * which is told when the command has been committed, and never when it was rolled back.
+ * The write transaction of one command, through which all table changes go. It buffers watch
+ * notifications and events, which are delivered on commit and discarded on rollback.
  */
 export class WriteTx {
   readonly index: number;
@@ -25,7 +25,7 @@ export class WriteTx {
     this.index = index;
   }
 
-  /** The table changed at this index. */
+  /** Sets the table's index to this command's index. */
   bump(table: TableName): void {
     this.tables.indexes.rows.set(table, this.index);
   }
@@ -38,13 +38,13 @@ export class WriteTx {
     this.#prefixes.push(prefix);
   }
 
-  /** `false`: this command has said so before. */
+  /** Marks a topic as changed. Returns false if this command has already marked it. */
   changedTopic(topic: string): boolean {
     const { size } = this.#topics;
     return this.#topics.add(topic).size > size;
   }
 
-  tell(event: StateEvent): void {
+  emit(event: StateEvent): void {
     this.events.push(event);
   }
 

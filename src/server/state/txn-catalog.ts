@@ -1,72 +1,72 @@
 import { goQuote } from "../../lib/util/go-quote.ts";
 import { type CatalogNode, type TxnResult, uuidFault } from "../../model/index.ts";
-import { Refusal } from "./outcome.ts";
-import { type CheckGiven, deleteCheck, ensureCheck, findCheck } from "./tables/checks.ts";
-import { deleteNode, ensureNode, findNode, findNodeById, type NodeGiven } from "./tables/nodes.ts";
+import { CommandRejectedError } from "./outcome.ts";
+import { type CatalogCheckInput, deleteCheck, ensureCheck, findCheck } from "./tables/checks.ts";
+import { deleteNode, ensureNode, findNode, findNodeById, type CatalogNodeInput } from "./tables/nodes.ts";
 import { applyRemove } from "./tables/register.ts";
-import { deleteService, ensureService, findService, type ServiceGiven } from "./tables/services.ts";
+import { deleteService, ensureService, findService, type CatalogServiceInput } from "./tables/services.ts";
 import type { WriteTx } from "./tx.ts";
 
-/** A node, service or check as an operation of a transaction sees it. */
-export interface Target {
-  /** Its kind and name, as error texts have it. */
+/** The node, service or check that a transaction operation targets. */
+export interface TxnTarget {
+  /** Its kind and name, for error messages. */
   readonly what: string;
-  /** Of a `cas` whose condition held, a refusal is not told. */
+  /** If true, a `cas` that passes its index check but is then rejected reports no error. */
   readonly hidesFaults: boolean;
-  /** What a read gives. */
+  /** Returns the result of a `get` operation. */
   find(): { readonly result: TxnResult } | undefined;
-  /** The row whose index a condition compares with. */
+  /** Returns the row whose index a condition is compared with. */
   stored(): { readonly modifyIndex: number } | undefined;
   put(): void;
   remove(): void;
 }
 
-/** Read by id when one is given, but compared and deleted by name, as in Consul. */
-export function nodeTarget(tx: WriteTx, given: NodeGiven): Target {
-  const find = (): CatalogNode | undefined => (given.id === "" ? findNode(tx.tables, given.node) : nodeById(tx, given.id));
+/** As in Consul, reads a node by ID if one is given, but compares and deletes it by name. */
+export function nodeTarget(tx: WriteTx, input: CatalogNodeInput): TxnTarget {
+  const find = (): CatalogNode | undefined => (input.id === "" ? findNode(tx.tables, input.node) : nodeById(tx, input.id));
   return {
-    what: `node ${goQuote(given.node)}`,
+    what: `node ${goQuote(input.node)}`,
     hidesFaults: true,
     find: () => wrap(find(), (node) => ({ kind: "node", node })),
-    stored: () => findNode(tx.tables, given.node),
-    put: () => ensureNode(tx, given),
-    remove: () => deleteNode(tx, given.node),
+    stored: () => findNode(tx.tables, input.node),
+    put: () => ensureNode(tx, input),
+    remove: () => deleteNode(tx, input.node),
   };
 }
 
-export function serviceTarget(tx: WriteTx, given: ServiceGiven, removedAt: number | undefined): Target {
-  const find = () => findService(tx.tables, given.node, given.id);
+export function serviceTarget(tx: WriteTx, input: CatalogServiceInput, removedAt: number | undefined): TxnTarget {
+  const find = () => findService(tx.tables, input.node, input.id);
   return {
     hidesFaults: false,
-    what: `service ${goQuote(given.id)} on node ${goQuote(given.node)}`,
+    what: `service ${goQuote(input.id)} on node ${goQuote(input.node)}`,
     find: () => wrap(find(), (service) => ({ kind: "service", service })),
     stored: find,
-    put: () => ensureService(tx, given),
+    put: () => ensureService(tx, input),
     remove: () => {
-      if (removedAt === undefined) deleteService(tx, given.node, given.id);
-      else applyRemove(tx, { node: given.node, serviceId: given.id, checkId: "", at: removedAt });
+      if (removedAt === undefined) deleteService(tx, input.node, input.id);
+      else applyRemove(tx, { node: input.node, serviceId: input.id, checkId: "", at: removedAt });
     },
   };
 }
 
-export function checkTarget(tx: WriteTx, given: CheckGiven, removedAt: number | undefined): Target {
-  const find = () => findCheck(tx.tables, given.node, given.checkId);
+export function checkTarget(tx: WriteTx, input: CatalogCheckInput, removedAt: number | undefined): TxnTarget {
+  const find = () => findCheck(tx.tables, input.node, input.checkId);
   return {
     hidesFaults: true,
-    what: `check ${goQuote(given.checkId)} on node ${goQuote(given.node)}`,
+    what: `check ${goQuote(input.checkId)} on node ${goQuote(input.node)}`,
     find: () => wrap(find(), (check) => ({ kind: "check", check })),
     stored: find,
-    put: () => ensureCheck(tx, given),
+    put: () => ensureCheck(tx, input),
     remove: () => {
-      if (removedAt === undefined) deleteCheck(tx, given.node, given.checkId);
-      else applyRemove(tx, { node: given.node, serviceId: "", checkId: given.checkId, at: removedAt });
+      if (removedAt === undefined) deleteCheck(tx, input.node, input.checkId);
+      else applyRemove(tx, { node: input.node, serviceId: "", checkId: input.checkId, at: removedAt });
     },
   };
 }
 
 function nodeById(tx: WriteTx, id: string): CatalogNode | undefined {
-  const fault = uuidFault(id);
-  if (fault !== undefined) throw new Refusal(`node lookup by ID failed, wrong UUID: ${fault} for '${id}'`);
+  const problem = uuidFault(id);
+  if (problem !== undefined) throw new CommandRejectedError(`node lookup by ID failed, wrong UUID: ${problem} for '${id}'`);
   return findNodeById(tx.tables, id);
 }
 

@@ -13,16 +13,18 @@ import {
   type TxnOp,
   type TxnResult,
 } from "../../model/index.ts";
-import { command } from "./command.ts";
-import { Refusal } from "./outcome.ts";
+import { defineCommand } from "./command.ts";
+import { CommandRejectedError } from "./outcome.ts";
 import { applyKvWrite } from "./tables/kv.ts";
 import type { WriteTx } from "./tx.ts";
-import { checkTarget, nodeTarget, serviceTarget, type Target } from "./txn-catalog.ts";
+import { checkTarget, nodeTarget, serviceTarget, type TxnTarget } from "./txn-catalog.ts";
 
 export const TXN_COMMANDS = {
-  txn: command({ number: 7, since: 0, body: record<{ readonly ops: readonly TxnOp[] }>({ ops: list(opShape) }), apply: (tx, { ops }) => runTxn(tx, ops) }),
-  /** One that deletes services or checks: they are to stay away, as by `catalog.remove`. */
-  "txn.remove": command({
+  txn: defineCommand({ number: 7, since: 0, body: record<{ readonly ops: readonly TxnOp[] }>({ ops: list(opShape) }), apply: (tx, { ops }) => runTxn(tx, ops) }),
+  /**
+   * A transaction that deletes services or checks and records their removal, like `catalog.remove`.
+   */
+  "txn.remove": defineCommand({
     number: 16,
     since: 0,
     body: record<{ readonly ops: readonly TxnOp[]; readonly at: number }>({ ops: list(opShape), at: whole }),
@@ -31,9 +33,10 @@ export const TXN_COMMANDS = {
 };
 
 /**
- * Does the operations in order, each seeing those before it, and all of them also after one has failed, so that every failure is told.
- * With `errors` in the answer the caller rolls back. Consul api-docs, transactions; error texts are Consul's.
- * With `removedAt`, in milliseconds since 1970, services and checks are deleted for good.
+ * Runs the operations in order, each seeing the effects of earlier ones. Continues after a failure
+ * so that all errors are reported, with Consul's messages. The caller rolls back if there are any.
+ * If `removedAt` (Unix time in milliseconds) is set, deletions of services and checks are recorded
+ * as removals.
  */
 export function runTxn(tx: WriteTx, ops: readonly TxnOp[], removedAt?: number): TxnAnswer {
   const results: TxnResult[] = [];
@@ -43,15 +46,15 @@ export function runTxn(tx: WriteTx, ops: readonly TxnOp[], removedAt?: number): 
       // Spreading a large tree into push() would overflow the stack.
       for (const result of runOp(tx, op, removedAt)) results.push(result);
     } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
+      if (!(error instanceof CommandRejectedError)) throw error;
       errors.push({ opIndex, what: error.message });
     }
   });
   return errors.length > 0 ? { results: [], errors } : { results, errors };
 }
 
-/** Whether an operation changes nothing, so that a transaction of such can be read anywhere. */
-export function isRead(op: TxnOp): boolean {
+/** Returns true if the operation is read-only. */
+export function isReadOnlyOp(op: TxnOp): boolean {
   switch (op.kind) {
     case "kv":
       return ["get", "get-tree", "check-index", "check-session", "check-not-exists"].includes(op.op.verb);
@@ -77,7 +80,7 @@ function runOp(tx: WriteTx, op: TxnOp, removedAt: number | undefined): readonly 
     case "check":
       return runCatalog(op.verb, op.index, checkTarget(tx, op.check, removedAt));
     case "refused":
-      throw new Refusal(op.what);
+      throw new CommandRejectedError(op.what);
     default:
       return unreachable(op);
   }
@@ -86,7 +89,7 @@ function runOp(tx: WriteTx, op: TxnOp, removedAt: number | undefined): readonly 
 function runKv(tx: WriteTx, op: KvWrite | KvRead): readonly TxnResult[] {
   switch (op.verb) {
     case "get":
-      return [{ kind: "kv", entry: existing(tx, op.key, (key) => `key ${key} doesn't exist`), withValue: true }];
+      return [{ kind: "kv", entry: requireEntry(tx, op.key, (key) => `key ${key} doesn't exist`), withValue: true }];
     case "get-tree":
       return tx.tables.kv.rows.valuesUnder(op.prefix).map((entry) => ({ kind: "kv", entry, withValue: true }));
     case "check-index":
@@ -94,42 +97,42 @@ function runKv(tx: WriteTx, op: KvWrite | KvRead): readonly TxnResult[] {
     case "check-session":
       return withoutValue(checkSession(tx, op.key, op.session));
     case "check-not-exists":
-      if (tx.tables.kv.rows.get(op.key) !== undefined) throw new Refusal(`key ${goQuoteBytes(op.key)} exists`);
+      if (tx.tables.kv.rows.get(op.key) !== undefined) throw new CommandRejectedError(`key ${goQuoteBytes(op.key)} exists`);
       return [];
     case "delete":
     case "delete-cas":
     case "delete-tree":
-      if (!applyKvWrite(tx, op)) throw new Refusal(lost(op));
+      if (!applyKvWrite(tx, op)) throw new CommandRejectedError(describeFailedCondition(op));
       return [];
     case "set":
     case "cas":
     case "lock":
     case "unlock":
-      if (!applyKvWrite(tx, op)) throw new Refusal(lost(op));
-      return withoutValue(existing(tx, op.key, () => "no such key"));
+      if (!applyKvWrite(tx, op)) throw new CommandRejectedError(describeFailedCondition(op));
+      return withoutValue(requireEntry(tx, op.key, () => "no such key"));
     default:
       return unreachable(op);
   }
 }
 
 function checkIndex(tx: WriteTx, key: ByteString, index: number): KvEntry {
-  const entry = existing(tx, key, (quoted) => `failed to check index, key ${quoted} doesn't exist`);
+  const entry = requireEntry(tx, key, (quoted) => `failed to check index, key ${quoted} doesn't exist`);
   if (entry.modifyIndex !== index) {
-    throw new Refusal(`failed index check for key ${goQuoteBytes(key)}, current modify index ${entry.modifyIndex} != ${index}`);
+    throw new CommandRejectedError(`failed index check for key ${goQuoteBytes(key)}, current modify index ${entry.modifyIndex} != ${index}`);
   }
   return entry;
 }
 
 function checkSession(tx: WriteTx, key: ByteString, session: string): KvEntry {
-  const entry = existing(tx, key, (quoted) => `failed to check session, key ${quoted} doesn't exist`);
+  const entry = requireEntry(tx, key, (quoted) => `failed to check session, key ${quoted} doesn't exist`);
   if (entry.session !== session) {
-    throw new Refusal(`failed session check for key ${goQuoteBytes(key)}, current session ${goQuote(entry.session)} != ${goQuote(session)}`);
+    throw new CommandRejectedError(`failed session check for key ${goQuoteBytes(key)}, current session ${goQuote(entry.session)} != ${goQuote(session)}`);
   }
   return entry;
 }
 
-/** What is said when the condition of a write did not hold. */
-function lost(write: KvWrite): string {
+/** Returns the error message for a write whose condition failed. */
+function describeFailedCondition(write: KvWrite): string {
   switch (write.verb) {
     case "cas":
       return `failed to set key ${goQuoteBytes(write.key)}, index is stale`;
@@ -142,15 +145,15 @@ function lost(write: KvWrite): string {
     case "set":
     case "delete":
     case "delete-tree":
-      throw new BugError("a write without condition cannot be lost");
+      throw new BugError("an unconditional write cannot fail its condition");
     default:
       return unreachable(write);
   }
 }
 
-function existing(tx: WriteTx, key: ByteString, missing: (quoted: string) => string): KvEntry {
+function requireEntry(tx: WriteTx, key: ByteString, missing: (quoted: string) => string): KvEntry {
   const entry = tx.tables.kv.rows.get(key);
-  if (entry === undefined) throw new Refusal(missing(goQuoteBytes(key)));
+  if (entry === undefined) throw new CommandRejectedError(missing(goQuoteBytes(key)));
   return entry;
 }
 
@@ -158,21 +161,24 @@ function withoutValue(entry: KvEntry): readonly TxnResult[] {
   return [{ kind: "kv", entry, withValue: false }];
 }
 
-/** The verbs are the same for nodes, services and checks. Index 0 in a `cas`: only if it is not there. */
-function runCatalog(verb: CatalogVerb, index: number, target: Target): readonly TxnResult[] {
+/**
+ * Runs a node, service or check operation. A `cas` with index 0 succeeds only if the target does
+ * not exist.
+ */
+function runCatalog(verb: CatalogVerb, index: number, target: TxnTarget): readonly TxnResult[] {
   switch (verb) {
     case "get": {
       const found = target.find();
-      if (found === undefined) throw new Refusal(`${target.what} doesn't exist`);
+      if (found === undefined) throw new CommandRejectedError(`${target.what} doesn't exist`);
       return [found.result];
     }
     case "cas":
-      if ((target.stored()?.modifyIndex ?? 0) !== index) throw new Refusal(`failed to set ${target.what}, index is stale`);
-      return target.hidesFaults ? written(target) : write(target);
+      if ((target.stored()?.modifyIndex ?? 0) !== index) throw new CommandRejectedError(`failed to set ${target.what}, index is stale`);
+      return target.hidesFaults ? writeIgnoringRejection(target) : write(target);
     case "set":
       return write(target);
     case "delete-cas":
-      if (target.stored()?.modifyIndex !== index) throw new Refusal(`failed to delete ${target.what}, index is stale`);
+      if (target.stored()?.modifyIndex !== index) throw new CommandRejectedError(`failed to delete ${target.what}, index is stale`);
       target.remove();
       return [];
     case "delete":
@@ -183,18 +189,21 @@ function runCatalog(verb: CatalogVerb, index: number, target: Target): readonly 
   }
 }
 
-/** What Consul 1.8.7 answers to a `cas` that is refused once its index has been found right: nothing, and no error. */
-function written(target: Target): readonly TxnResult[] {
+/**
+ * Writes the target and ignores a rejection, as Consul 1.8.7 does for a `cas` that passed its index
+ * check.
+ */
+function writeIgnoringRejection(target: TxnTarget): readonly TxnResult[] {
   try {
     return write(target);
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
+    if (!(error instanceof CommandRejectedError)) throw error;
     const found = target.find();
     return found === undefined ? [] : [found.result];
   }
 }
 
-function write(target: Target): readonly TxnResult[] {
+function write(target: TxnTarget): readonly TxnResult[] {
   target.put();
   const found = target.find();
   return found === undefined ? [] : [found.result];

@@ -1,12 +1,12 @@
 import { assert } from "../../lib/util/assert.ts";
 
-/** What can be watched: a key, all keys under a prefix, or a topic of the other tables (such as `nodes`, `service web`). */
+/** The kinds of watch: a key, a key prefix, or a topic such as `nodes` or `service web`. */
 type Kind = "key" | "prefix" | "topic";
 
 interface Waiter {
   readonly wake: () => void;
   readonly watches: readonly Watch[];
-  /** Whether its change has come; it is woken at the end of the turn. */
+  /** True if a watched item has changed. The next `flush` wakes the waiter. */
   due: boolean;
   armed: boolean;
 }
@@ -16,25 +16,28 @@ interface Watch {
 }
 
 /**
- * Who waits for what. A waiter is one entry in the set of each thing it watches; a change marks it, and `flush` wakes all that are marked,
- * once each, however many changes there were.
+ * Tracks waiters by the items they watch. A change marks the affected waiters, and `flush` wakes
+ * each of them once, regardless of the number of changes.
  */
 export class WatchHub {
   readonly #sets: Readonly<Record<Kind, Map<string, Set<Waiter>>>> = { key: new Map(), prefix: new Map(), topic: new Map() };
-  /** How many prefixes of each length are watched, so that a key is cut only at those. */
+  /** Counts watched prefixes by length, so that a changed key is sliced only at those lengths. */
   readonly #lengths = new Map<number, number>();
   #due: Waiter[] = [];
-  /** Grows with every change: a set armed after one would miss it. */
+  /**
+   * Increases with every change. Detects a watch set that is armed too late and would miss a
+   * change.
+   */
   version = 0;
 
-  /** A key was written or deleted. */
+  /** Marks the watchers of a key that was written or deleted. */
   changedKey(key: string): void {
     this.version += 1;
     this.#mark("key", key);
     for (const length of this.#lengths.keys()) if (length <= key.length) this.#mark("prefix", key.slice(0, length));
   }
 
-  /** Keys under the prefix were deleted. */
+  /** Marks the watchers affected by the deletion of a prefix. */
   changedUnder(prefix: string): void {
     this.version += 1;
     for (const key of this.#sets.key.keys()) if (key.startsWith(prefix)) this.#mark("key", key);
@@ -48,7 +51,7 @@ export class WatchHub {
     this.#mark("topic", topic);
   }
 
-  /** Wakes whoever is due. */
+  /** Wakes all marked waiters. */
   flush(): void {
     if (this.#due.length === 0) return;
     const due = this.#due;
@@ -60,8 +63,8 @@ export class WatchHub {
     }
   }
 
-  /** The state was replaced: wakes everybody at the next `flush`. */
-  abandon(): void {
+  /** Marks all waiters, after the state was replaced. */
+  invalidateAll(): void {
     this.version += 1;
     for (const sets of Object.values(this.#sets)) for (const set of sets.values()) for (const waiter of set) this.#due.push(waiter);
     for (const waiter of this.#due) waiter.due = true;
@@ -87,16 +90,16 @@ export class WatchHub {
       set.delete(waiter);
       if (set.size > 0) continue;
       this.#sets[kind].delete(name);
-      if (kind === "prefix") this.#shorten(name.length);
+      if (kind === "prefix") this.#releasePrefixLength(name.length);
     }
   }
 
-  /** How many things are watched by anybody. */
+  /** Number of distinct watched keys, prefixes and topics. */
   get watched(): number {
     return this.#sets.key.size + this.#sets.prefix.size + this.#sets.topic.size;
   }
 
-  #shorten(length: number): void {
+  #releasePrefixLength(length: number): void {
     const left = (this.#lengths.get(length) ?? 1) - 1;
     if (left === 0) this.#lengths.delete(length);
     else this.#lengths.set(length, left);
@@ -114,15 +117,16 @@ export class WatchHub {
 }
 
 /**
- * Collects what was read, then waits for a change of any of it. For one round of a blocking query: read with it, and when the index is not
- * news yet, arm it in the same turn; read again with another one when woken.
+ * Collects the items that a read touched, so that the caller can wait for any of them to change.
+ * Use one per iteration of a blocking query: read with it, call `wait` in the same tick, and use a
+ * new set after waking.
  */
 export class WatchSet {
   #hub: WatchHub | undefined;
   #version = 0;
   readonly #watches: Watch[] = [];
 
-  /** For the readers of this room. */
+  /** Adds a watch. For use by this module's readers. */
   add(hub: WatchHub, kind: Kind, name: string): void {
     assert(this.#hub === undefined || this.#hub === hub, "a watch set reads one store");
     if (this.#hub === undefined) this.#version = hub.version;
@@ -130,20 +134,24 @@ export class WatchSet {
     this.#watches.push({ kind, name });
   }
 
-  /** Watches what another set read in this turn as well: for readers that share one reading. */
+  /**
+   * Adds the watches that another set collected in this tick, for readers that share a cached
+   * result.
+   */
   join(other: WatchSet): void {
     const hub = other.#hub;
     if (hub !== undefined) for (const { kind, name } of other.#watches) this.add(hub, kind, name);
   }
 
   /**
-   * Calls `wake` once, from the store's `applied`, when anything that was read has changed, or when the whole store was replaced.
-   * Disposing it disarms, also when it has fired. Must be called in the turn of the reads.
+   * Calls `wake` once, from the store's `applied`, when a watched item changes or the state is
+   * replaced. Must be called in the same tick as the reads. Disposing the result cancels the wait,
+   * and is safe after it has fired.
    */
   wait(wake: () => void): Disposable {
     const hub = this.#hub;
-    assert(hub !== undefined, "a watch set is armed after a read");
-    assert(hub.version === this.#version, "a watch set is armed in the turn of its reads");
+    assert(hub !== undefined, "a watch set must be armed after a read");
+    assert(hub.version === this.#version, "a watch set must be armed in the same tick as its reads");
     const waiter: Waiter = { wake, watches: this.#watches, due: false, armed: true };
     hub.arm(waiter);
     return { [Symbol.dispose]: () => hub.disarm(waiter) };

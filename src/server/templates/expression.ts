@@ -1,30 +1,36 @@
-/** A value: a whole number is Go's int64, another number its float64. */
+/** A template value. `bigint` represents Go's int64, and `number` its float64. */
 export type Value = string | bigint | number;
 export type Operator = "+" | "-" | "*" | "/" | "%";
 
-/** Where something stands, as Consul's messages have it. */
-export interface Place {
+/** A source position, as reported in Consul's error messages. */
+export interface TemplatePosition {
   readonly line: number;
   readonly column: number;
 }
 
-/** What stands in a template: text, and between `${` and `}` sums, calls and names. */
+/**
+ * A node of a template's syntax tree: literal text, or arithmetic, calls and variables inside
+ * `${…}`.
+ */
 export type Expression =
   | { readonly kind: "value"; readonly value: Value }
   | { readonly kind: "variable"; readonly name: string }
   | { readonly kind: "call"; readonly name: string; readonly argument: Expression }
-  /** Texts and what is filled in between them, one after the other. */
+  /** A concatenation of literal text and interpolations. */
   | { readonly kind: "joined"; readonly parts: readonly Expression[] }
-  /** From left to right: no operator goes before another. */
-  | { readonly kind: "sum"; readonly first: Expression; readonly rest: readonly Term[]; readonly at: Place };
+  /** Arithmetic, evaluated left to right without operator precedence. */
+  | { readonly kind: "sum"; readonly first: Expression; readonly rest: readonly Term[]; readonly at: TemplatePosition };
 
 export interface Term {
   readonly operator: Operator;
   readonly operand: Expression;
 }
 
-/** The text cannot be read. */
-export class FormatFault extends Error {}
+/** The template cannot be parsed. */
+export class TemplateSyntaxError extends Error {}
 
-/** It can be read, but names something that is not there, or cannot be worked out; the message is Consul's. */
-export class EvaluationFault extends Error {}
+/**
+ * The template parses, but references an unknown name or fails to evaluate. The message matches
+ * Consul's.
+ */
+export class TemplateEvaluationError extends Error {}

@@ -1,20 +1,23 @@
 import { numberOfDigits } from "../../lib/util/digits.ts";
 import { goQuote } from "../../lib/util/go-quote.ts";
 
-/** A number, or why the text is none, in the words of Go's `strconv`; `found` is 0 then. */
+/** A parsed number, or 0 with the error message from Go's `strconv`. */
 export interface Parsed<T> {
   readonly found: T;
   readonly fault: string | undefined;
 }
 
-const WHOLE = /^([+-]?)(0[xX]_?[0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]*|[1-9][0-9]*)$/;
+const INTEGER = /^([+-]?)(0[xX]_?[0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]*|[1-9][0-9]*)$/;
 const FLOAT = /^[+-]?(([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?|inf(inity)?|nan)$/i;
 const MIN = -(2n ** 63n);
 const MAX = 2n ** 63n - 1n;
 
-/** Go's `strconv.ParseInt` with base 0: `0x`, `0b`, `0o` or a nought before it say another base. */
+/**
+ * Parses like Go's `strconv.ParseInt` with base 0: a `0x`, `0b`, `0o` or `0` prefix selects the
+ * base.
+ */
 export function parseInt64(text: string): Parsed<bigint> {
-  const [, sign = "", digits = ""] = WHOLE.exec(text) ?? [];
+  const [, sign = "", digits = ""] = INTEGER.exec(text) ?? [];
   if (digits === "") return { found: 0n, fault: `strconv.ParseInt: parsing ${goQuote(text)}: invalid syntax` };
   const octal = /^0[0-7]+$/.test(digits);
   const plain = octal ? `0o${digits.slice(1)}` : digits.replaceAll("_", "");
@@ -23,7 +26,7 @@ export function parseInt64(text: string): Parsed<bigint> {
   return found < MIN || found > MAX ? { found: 0n, fault: `strconv.ParseInt: parsing ${goQuote(text)}: value out of range` } : { found, fault: undefined };
 }
 
-/** Go's `strconv.ParseFloat`, decimal numbers only. */
+/** Parses like Go's `strconv.ParseFloat`, but accepts only decimal numbers. */
 export function parseFloat64(text: string): Parsed<number> {
   if (!FLOAT.test(text)) return { found: 0, fault: `strconv.ParseFloat: parsing ${goQuote(text)}: invalid syntax` };
   const sign = text.startsWith("-") ? -1 : 1;
@@ -33,7 +36,10 @@ export function parseFloat64(text: string): Parsed<number> {
   return Number.isFinite(found) ? { found, fault: undefined } : { found: 0, fault: `strconv.ParseFloat: parsing ${goQuote(text)}: value out of range` };
 }
 
-/** Go's `strconv.FormatFloat` with `g` and the shortest digits: with an exponent when that is below -4 or above 5. */
+/**
+ * Formats like Go's `strconv.FormatFloat` with `g` and the shortest precision. Uses an exponent if
+ * it is below -4 or above 5.
+ */
 export function formatFloat(value: number): string {
   if (Number.isNaN(value)) return "NaN";
   if (!Number.isFinite(value)) return value > 0 ? "+Inf" : "-Inf";

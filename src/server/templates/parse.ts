@@ -1,9 +1,9 @@
 import { numberOfDigits } from "../../lib/util/digits.ts";
-import { maxTemplateDepth } from "../limits.ts";
-import { EvaluationFault, type Expression, FormatFault, type Operator, type Place, type Term } from "./expression.ts";
+import { MAX_TEMPLATE_DEPTH } from "../limits.ts";
+import { TemplateEvaluationError, type Expression, TemplateSyntaxError, type Operator, type TemplatePosition, type Term } from "./expression.ts";
 
 /** Names that a template may use. */
-export interface Names {
+export interface TemplateNames {
   readonly variables: ReadonlySet<string>;
   /** Each takes one argument. */
   readonly functions: ReadonlySet<string>;
@@ -17,34 +17,38 @@ const NAME = /[\p{L}\p{N}_.*-]/u;
 const ESCAPED: Readonly<Record<string, string>> = { n: "\n", '"': '"', "\\": "\\" };
 
 /**
- * Reads a template in the language that Consul 1.8.7 has for prepared queries (HIL as of 2016). Throws `FormatFault` where it cannot be read, and else
- * `EvaluationFault` for the first name that is not there.
+ * Parses a prepared query template in Consul 1.8.7's language (HIL as of 2016). Throws
+ * `TemplateSyntaxError` for invalid syntax, or else `TemplateEvaluationError` for the first unknown
+ * name.
  */
-export function parseTemplate(text: string, names: Names): Expression {
+export function parseTemplate(text: string, names: TemplateNames): Expression {
   const parser = new Parser(text, names);
   const found = parser.literal(undefined);
-  if (parser.fault !== undefined) throw new EvaluationFault(parser.fault);
+  if (parser.fault !== undefined) throw new TemplateEvaluationError(parser.fault);
   return found;
 }
 
 class Parser {
-  /** What is wrong with the first name that is not known. */
+  /** The error message for the first unknown name. */
   fault: string | undefined;
   readonly #chars: readonly string[];
-  readonly #names: Names;
+  readonly #names: TemplateNames;
   #at = 0;
   #depth = 0;
-  /** Lines are counted up to here, so that each character is looked at once. */
+  /** Offset up to which lines have been counted, so that each character is scanned once. */
   #counted = 0;
   #line = 1;
   #lineStart = 0;
 
-  constructor(text: string, names: Names) {
+  constructor(text: string, names: TemplateNames) {
     this.#chars = [...text];
     this.#names = names;
   }
 
-  /** Text with what is to be filled in, up to the closing quote, or to the end when there is none to come. */
+  /**
+   * Parses text with interpolations up to the closing quote, or to the end of input if `end` is
+   * undefined.
+   */
   literal(end: '"' | undefined): Expression {
     const parts: Expression[] = [];
     let text = "";
@@ -56,7 +60,7 @@ class Parser {
       const char = this.#chars[this.#at++];
       const next = this.#chars[this.#at];
       if (char === end) break;
-      if (char === undefined) throw new FormatFault("a text has no end");
+      if (char === undefined) throw new TemplateSyntaxError("unterminated string");
       if (char === "$" && next === "{") {
         close();
         this.#at++;
@@ -78,7 +82,7 @@ class Parser {
   }
 
   #expression(): Expression {
-    const at = this.#place();
+    const at = this.#position();
     const first = this.#operand();
     const rest: Term[] = [];
     for (let operator = this.#operator(); operator !== undefined; operator = this.#operator()) rest.push({ operator, operand: this.#operand() });
@@ -86,7 +90,7 @@ class Parser {
   }
 
   #operand(): Expression {
-    const at = this.#place();
+    const at = this.#position();
     this.#skipSpace();
     const char = this.#chars[this.#at] ?? "";
     if (char === "(") {
@@ -95,19 +99,19 @@ class Parser {
       this.#expect(")");
       return inside;
     }
-    if (char === '"') return this.#texts();
+    if (char === '"') return this.#strings();
     if (DIGIT.test(char)) return this.#number();
     if (char === "-") {
       this.#at++;
       const operand = this.#nested(() => this.#operand());
       return { kind: "sum", first: { kind: "value", value: 0n }, rest: [{ operator: "-", operand }], at };
     }
-    if (NAME_START.test(char)) return this.#named(at);
-    throw new FormatFault("a value is missing");
+    if (NAME_START.test(char)) return this.#identifier(at);
+    throw new TemplateSyntaxError("expected a value");
   }
 
-  /** Texts between quotes that follow each other are one. */
-  #texts(): Expression {
+  /** Parses adjacent quoted strings as one concatenation. */
+  #strings(): Expression {
     const parts: Expression[] = [];
     while (this.#chars[this.#at] === '"') {
       this.#at++;
@@ -119,51 +123,51 @@ class Parser {
   }
 
   #number(): Expression {
-    const digits = this.#while(DIGIT);
+    const digits = this.#scanWhile(DIGIT);
     if (this.#chars[this.#at] === ".") {
       this.#at++;
-      return { kind: "value", value: Number(`${digits}.${this.#while(DIGIT)}`) };
+      return { kind: "value", value: Number(`${digits}.${this.#scanWhile(DIGIT)}`) };
     }
-    // As in Go, a nought before it makes it octal.
+    // As in Go, a leading zero means octal.
     const octal = digits.length > 1 && digits.startsWith("0");
-    if (octal && /[89]/.test(digits)) throw new FormatFault("no octal number");
+    if (octal && /[89]/.test(digits)) throw new TemplateSyntaxError("invalid octal number");
     const value = octal ? BigInt(`0o${digits.slice(1)}`) : numberOfDigits(digits);
-    if (value > INT64_MAX) throw new FormatFault("a number is too large");
+    if (value > INT64_MAX) throw new TemplateSyntaxError("number out of range");
     return { kind: "value", value };
   }
 
-  #named(at: Place): Expression {
-    const name = this.#while(NAME);
+  #identifier(at: TemplatePosition): Expression {
+    const name = this.#scanWhile(NAME);
     this.#skipSpace();
     if (this.#chars[this.#at] === "(") return this.#call(name, at);
     if (this.#chars[this.#at] === "[") return this.#element(name, at);
-    if (!this.#names.variables.has(name)) this.#note(at, `unknown variable accessed: ${name}`);
+    if (!this.#names.variables.has(name)) this.#recordError(at, `unknown variable accessed: ${name}`);
     return { kind: "variable", name };
   }
 
-  #call(name: string, at: Place): Expression {
+  #call(name: string, at: TemplatePosition): Expression {
     this.#at++;
-    const given: Expression[] = [];
-    // A comma may come first: that is how the list is built up there.
+    const args: Expression[] = [];
+    // HIL's grammar permits a leading comma in an argument list.
     const from = this.#at;
     if (this.#take(",") || !this.#take(")", from)) {
-      do given.push(this.#nested(() => this.#expression()));
+      do args.push(this.#nested(() => this.#expression()));
       while (this.#take(","));
       this.#expect(")");
     }
-    const [argument, more] = given;
-    if (!this.#names.functions.has(name)) this.#note(at, `unknown function called: ${name}`);
-    else if (argument === undefined || more !== undefined) this.#note(at, `${name}: expected 1 arguments, got ${given.length}`);
+    const [argument, more] = args;
+    if (!this.#names.functions.has(name)) this.#recordError(at, `unknown function called: ${name}`);
+    else if (argument === undefined || more !== undefined) this.#recordError(at, `${name}: expected 1 arguments, got ${args.length}`);
     return { kind: "call", name, argument: argument ?? { kind: "value", value: "" } };
   }
 
-  /** There are no lists: what names an element is read to its end, and refused. */
-  #element(name: string, { line, column }: Place): Expression {
+  /** Parses an index expression and records an error, because templates have no lists. */
+  #element(name: string, { line, column }: TemplatePosition): Expression {
     this.#at++;
     this.#nested(() => this.#expression());
     this.#expect("]");
-    const why = this.#names.variables.has(name) ? "invalid index operation into non-indexable type: TypeString" : `unknown variable accessed: ${name}`;
-    this.fault ??= `At column ${column}, line ${line}: ${why}`;
+    const reason = this.#names.variables.has(name) ? "invalid index operation into non-indexable type: TypeString" : `unknown variable accessed: ${name}`;
+    this.fault ??= `At column ${column}, line ${line}: ${reason}`;
     return { kind: "variable", name };
   }
 
@@ -175,31 +179,31 @@ class Parser {
     return char;
   }
 
-  #note({ line, column }: Place, what: string): void {
+  #recordError({ line, column }: TemplatePosition, what: string): void {
     this.fault ??= `${line}:${column}: ${what}`;
   }
 
   #nested<T>(read: () => T): T {
-    if (++this.#depth > maxTemplateDepth) throw new FormatFault("it is too deep");
+    if (++this.#depth > MAX_TEMPLATE_DEPTH) throw new TemplateSyntaxError("expression is nested too deeply");
     const found = read();
     this.#depth--;
     return found;
   }
 
-  /** Goes behind the character when it comes next; else to `otherwise`, where that is given. */
+  /** Consumes `char` if it is next. Otherwise resets the position to `otherwise`, if provided. */
   #take(char: string, otherwise?: number): boolean {
     this.#skipSpace();
-    const there = this.#chars[this.#at] === char;
-    if (there) this.#at++;
+    const matches = this.#chars[this.#at] === char;
+    if (matches) this.#at++;
     else this.#at = otherwise ?? this.#at;
-    return there;
+    return matches;
   }
 
   #expect(char: string): void {
-    if (!this.#take(char)) throw new FormatFault(`"${char}" is missing`);
+    if (!this.#take(char)) throw new TemplateSyntaxError(`expected "${char}"`);
   }
 
-  #while(wanted: RegExp): string {
+  #scanWhile(wanted: RegExp): string {
     const from = this.#at;
     while (wanted.test(this.#chars[this.#at] ?? "")) this.#at++;
     return this.#chars.slice(from, this.#at).join("");
@@ -209,8 +213,11 @@ class Parser {
     while (SPACE.test(this.#chars[this.#at] ?? "")) this.#at++;
   }
 
-  /** Of what comes next, and of the space before it. In all lines but the first Consul counts columns from 2. */
-  #place(): Place {
+  /**
+   * Returns the current position, before any whitespace. Consul counts columns from 2 on all lines
+   * but the first.
+   */
+  #position(): TemplatePosition {
     for (; this.#counted < this.#at; this.#counted++) {
       if (this.#chars[this.#counted] !== "\n") continue;
       this.#line++;

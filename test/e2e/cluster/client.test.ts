@@ -8,7 +8,7 @@ import { removeFolder, scratchFolder } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
-import { ask } from "../../unit/api/dns/asking.ts";
+import { queryDns } from "../../unit/api/dns/client.ts";
 
 const SETTINGS = { ...QUICK_GOSSIP, performance: { raft_multiplier: 1, leave_drain_time: "100ms" } };
 
@@ -55,7 +55,7 @@ describe("an agent that is no server", { timeout: 400_000 }, () => {
   });
 
   it("answers DNS by asking servers, and names that are in another datacenter with nothing", async () => {
-    const asked = (text: string) => ask({ server: client.address, port: 8600, text }, 20_000);
+    const asked = (text: string) => queryDns({ server: client.address, port: 8600, text }, 20_000);
     const servers = cluster.servers.map(({ address }) => `consul.service.consul 0 IN A ${address}`);
     await until("it finds all servers", async () => (await asked("A consul.service.consul"))?.answer.join() === servers.sort().join());
     // each question goes to some server, and not every one has to know already what another knows

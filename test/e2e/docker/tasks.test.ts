@@ -8,7 +8,7 @@ import { Network } from "../../support/network.ts";
 import { removeFolder, scratchFolder } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { TestNode } from "../../unit/agent/tasks/node.ts";
-import { NODE, Servers, task } from "../../unit/agent/tasks/servers.ts";
+import { NODE, FakeServers, task } from "../../unit/agent/tasks/servers.ts";
 import { busyboxArchive, Daemon, missingForEngine } from "./daemon.ts";
 import { Registry } from "./registry.ts";
 
@@ -43,14 +43,14 @@ describe("tasks as containers of a real Docker engine", { timeout: 300_000 }, ()
     removeFolder(folder);
   });
 
-  const real = (name: string, run: (servers: Servers, on: Daemon, start: (spareSandboxes?: number) => TestNode) => Promise<void>): void => {
+  const real = (name: string, run: (servers: FakeServers, on: Daemon, start: (spareSandboxes?: number) => TestNode) => Promise<void>): void => {
     it(name, async (t: TestContext) => {
       if (daemon === undefined) {
         cannotRun(t, `${missing ?? "an engine"} (tasks as containers)`);
         return;
       }
       const engine = daemon.host;
-      const servers = new Servers();
+      const servers = new FakeServers();
       const nodes: TestNode[] = [];
       const start = (spareSandboxes = 0): TestNode => {
         const node = new TestNode(servers, { engine, folder, spareSandboxes });
@@ -126,7 +126,7 @@ describe("tasks as containers of a real Docker engine", { timeout: 300_000 }, ()
     assert.equal(await engine.docker("ps", "-q", "--no-trunc"), containerId);
     assert.equal(await engine.docker("inspect", "-f", "{{.Name}}", containerId), `/web.1.${one.id}`);
     assert.equal(node.registered.get(one.id)?.service, "web");
-    servers.want(one.id, "shutdown");
+    servers.setDesiredState(one.id, "shutdown");
     assert.equal((await servers.reached(one.id, "shutdown")).exitCode, 0);
     assert.equal(node.registered.size, 0);
     assert.equal(await engine.docker("ps", "-aq", "--no-trunc"), containerId, "as history");
@@ -279,7 +279,7 @@ describe("tasks as containers of a real Docker engine", { timeout: 300_000 }, ()
     const [stuck, other] = [idle({ Args: ["sh", "-c", "trap '' TERM; sleep 1000"], StopGracePeriod: 600e9 }), idle()];
     for (const each of [stuck, other]) servers.assign(each);
     for (const each of [stuck, other]) await servers.reached(each.id, "running");
-    servers.want(stuck.id, "shutdown");
+    servers.setDesiredState(stuck.id, "shutdown");
     const late = idle();
     servers.assign(late);
     await servers.reached(late.id, "running");

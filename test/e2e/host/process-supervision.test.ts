@@ -7,20 +7,20 @@ import { cannotRun } from "../../support/missing.ts";
 import { isAlive, removeFolder, scratchFolder } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { TestNode } from "../../unit/agent/tasks/node.ts";
-import { Servers, task } from "../../unit/agent/tasks/servers.ts";
+import { FakeServers, task } from "../../unit/agent/tasks/servers.ts";
 
 const SECOND_NS = 1e9;
 const isLinux = process.platform === "linux";
 const isRoot = isLinux && process.getuid?.() === 0;
 
 describe("supervision of process tasks", () => {
-  const folder = scratchFolder("supervision");
-  const servers = new Servers();
-  const node = new TestNode(servers, { engine: undefined, folder, processes: true });
+  const directory = scratchFolder("supervision");
+  const servers = new FakeServers();
+  const node = new TestNode(servers, { engine: undefined, folder: directory, processes: true });
   after(async () => {
     await node.runner.removeAll();
     await node[Symbol.asyncDispose]();
-    removeFolder(folder);
+    removeFolder(directory);
   });
 
   function start(args: readonly string[], spec: ContainerSpec = {}): TaskRow {
@@ -29,18 +29,18 @@ describe("supervision of process tasks", () => {
     return row;
   }
   const shell = (script: string, spec: ContainerSpec = {}): TaskRow => start(["/bin/sh", "-c", script], spec);
-  const logOf = ({ id }: TaskRow, name = "output"): string => readFileSync(join(folder, "processes", id, name), "utf8");
-  const firstLine = (row: TaskRow): Promise<string> => until("the task has printed a line", () => /^(.+)\n/.exec(logOf(row))?.[1]);
+  const readLog = ({ id }: TaskRow, name = "output"): string => readFileSync(join(directory, "processes", id, name), "utf8");
+  const firstLine = (row: TaskRow): Promise<string> => until("the task has printed a line", () => /^(.+)\n/.exec(readLog(row))?.[1]);
 
-  async function outputOf(row: TaskRow): Promise<string> {
+  async function waitForOutput(row: TaskRow): Promise<string> {
     const { state, error } = await servers.ended(row.id);
     assert.deepEqual([state, error], ["complete", ""]);
-    return logOf(row);
+    return readLog(row);
   }
 
   async function stop(row: TaskRow): Promise<number | undefined> {
     await servers.reached(row.id, "running");
-    servers.want(row.id, "shutdown");
+    servers.setDesiredState(row.id, "shutdown");
     return (await servers.reached(row.id, "shutdown")).exitCode;
   }
 
@@ -49,15 +49,15 @@ describe("supervision of process tasks", () => {
     const variables = ["PATH=/opt/app/bin", "discovery.type=single", "my-key=1", "IFS=x", "PWD=/else", "OPTIND=word", "EMPTY=", "E0=a", "__proto__=p"];
     variables.push("QUOTED=\"a\" 'b' $c \\n #d=e\n  ü", "-i=dash", "dir=/nowhere");
     const row = start(["/usr/bin/env", "-0"], { Env: [...inherited, ...variables] });
-    const seen = (await outputOf(row)).split("\0").slice(0, -1);
+    const seen = (await waitForOutput(row)).split("\0").slice(0, -1);
     assert.deepEqual(seen.sort(), [...variables, `KVORUM_TASK_ID=${row.id}`].sort());
   });
 
   it("runs a program whose path contains an equals sign, and one without PATH", async () => {
-    mkdirSync(join(folder, "v=1"));
-    symlinkSync("/bin/echo", join(folder, "v=1/echo"));
-    assert.equal(await outputOf(start([join(folder, "v=1/echo"), "a=b", "", "$c"])), "a=b  $c\n");
-    assert.equal(await outputOf(start(["echo", "found"], { Env: ["PATH"] })), "found\n");
+    mkdirSync(join(directory, "v=1"));
+    symlinkSync("/bin/echo", join(directory, "v=1/echo"));
+    assert.equal(await waitForOutput(start([join(directory, "v=1/echo"), "a=b", "", "$c"])), "a=b  $c\n");
+    assert.equal(await waitForOutput(start(["echo", "found"], { Env: ["PATH"] })), "found\n");
   });
 
   it("reports the exit code whatever the program does to its PATH or process group", async () => {
@@ -68,23 +68,23 @@ describe("supervision of process tasks", () => {
       statuses.map(({ exitCode }) => exitCode),
       Object.values(cases),
     );
-    assert.equal(rows.map((row) => logOf(row, "errors")).join(""), "");
+    assert.equal(rows.map((row) => readLog(row, "errors")).join(""), "");
   });
 
   it("keeps all output when the program reopens its streams or exits right after writing", async () => {
     const row = shell("for n in 1 2 3; do echo $n >/dev/stderr; echo $n >/dev/stdout; done; seq 4 100000");
     const lines = Array.from({ length: 100_000 }, (_, index) => `${index + 1}\n`);
-    assert.equal(await outputOf(row), lines.join(""));
-    assert.equal(logOf(row, "errors"), "1\n2\n3\n");
+    assert.equal(await waitForOutput(row), lines.join(""));
+    assert.equal(readLog(row, "errors"), "1\n2\n3\n");
   });
 
   it("signals the main process first, so that it can let its child finish", async () => {
-    const done = join(folder, "finish");
+    const done = join(directory, "finish");
     const child = `(until [ -e ${done} ]; do sleep 0.02; done) & child=$!`;
     const row = shell(`${child}; trap 'touch ${done}; wait $child; echo child $?; exit 0' TERM; echo ready; wait`, { StopGracePeriod: 600 * SECOND_NS });
     await firstLine(row);
     assert.equal(await stop(row), 0);
-    assert.equal(logOf(row), "ready\nchild 0\n");
+    assert.equal(readLog(row), "ready\nchild 0\n");
   });
 
   it("signals the real program when a wrapper exits without forwarding the signal", async () => {
@@ -92,7 +92,7 @@ describe("supervision of process tasks", () => {
     const row = shell(`sh -c "${server}"; echo unreachable`, { StopGracePeriod: 600 * SECOND_NS });
     await firstLine(row);
     assert.equal(await stop(row), 143);
-    assert.equal(logOf(row), "ready\ngraceful\n");
+    assert.equal(readLog(row), "ready\ngraceful\n");
   });
 
   const stubborn = `/bin/sh -c 'trap "" TERM; echo $$; exec /bin/sleep 1000 >/dev/null 2>&1'`;
@@ -124,7 +124,7 @@ describe("supervision of process tasks", () => {
 
   it("applies ulimits, and fails the task if they are invalid", async (t) => {
     if (!existsSync("/usr/bin/prlimit")) return cannotRun(t, "prlimit (ulimits of processes)");
-    assert.equal(await outputOf(shell("ulimit -Sn; ulimit -Hn", { Ulimits: [{ Name: "nofile", Soft: 64, Hard: 128 }] })), "64\n128\n");
+    assert.equal(await waitForOutput(shell("ulimit -Sn; ulimit -Hn", { Ulimits: [{ Name: "nofile", Soft: 64, Hard: 128 }] })), "64\n128\n");
     const { error } = await servers.ended(shell("true", { Ulimits: [{ Name: "nofile", Soft: 128, Hard: 64 }] }).id);
     assert.match(error, /Cannot apply the task's ulimits and capabilities: prlimit/);
   });
@@ -141,7 +141,7 @@ describe("supervision of process tasks", () => {
       [effective, { User: "12345", CapabilityAdd: ["CAP_NET_BIND_SERVICE"] }, "400\n"],
       [effective, { User: "12345" }, "\n"],
     ];
-    const outputs = await Promise.all(cases.map(([script, spec]) => outputOf(shell(script, spec))));
+    const outputs = await Promise.all(cases.map(([script, spec]) => waitForOutput(shell(script, spec))));
     assert.deepEqual(
       outputs,
       cases.map(([, , expected]) => expected),

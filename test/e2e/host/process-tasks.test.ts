@@ -9,17 +9,17 @@ import { cannotRun } from "../../support/missing.ts";
 import { isAlive, removeFolder, scratchFolder } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { TestNode } from "../../unit/agent/tasks/node.ts";
-import { Servers, task } from "../../unit/agent/tasks/servers.ts";
+import { FakeServers, task } from "../../unit/agent/tasks/servers.ts";
 
 const MS = 1e6;
 
-describe("tasks as plain processes", () => {
+describe("process tasks", () => {
   const folder = scratchFolder("tasks");
   after(() => removeFolder(folder));
 
-  /** A node that runs processes until the test is over, and then none. */
-  const on = async (run: (servers: Servers, node: TestNode) => Promise<void>): Promise<void> => {
-    const servers = new Servers();
+  /** Runs a test against a node with process tasks enabled, then removes all tasks. */
+  const withNode = async (run: (servers: FakeServers, node: TestNode) => Promise<void>): Promise<void> => {
+    const servers = new FakeServers();
     await using node = new TestNode(servers, { engine: undefined, folder, processes: true });
     try {
       await run(servers, node);
@@ -29,28 +29,28 @@ describe("tasks as plain processes", () => {
   };
   const script = (line: string, more: ContainerSpec = {}, row: Partial<TaskRow> = {}): TaskRow =>
     task({ Image: "process", Args: ["sh", "-c", line], ...more }, row);
-  const sizeOf = ({ id }: TaskRow, name: string): number => statSync(join(folder, "processes", id, name)).size;
-  const outputOf = ({ id }: TaskRow): string => readFileSync(join(folder, "processes", id, "output"), "utf8");
+  const getLogSize = ({ id }: TaskRow, name: string): number => statSync(join(folder, "processes", id, name)).size;
+  const readOutput = ({ id }: TaskRow): string => readFileSync(join(folder, "processes", id, "output"), "utf8");
 
-  it("go from assigned to running to stopped, and leave nothing", () =>
-    on(async (servers, node) => {
+  it("starts and stops a process and leaves nothing behind", () =>
+    withNode(async (servers, node) => {
       const one = script("echo at $PORT $A; sleep 1000 & sleep 1000", { Env: ["A={{.Task.Slot}}"] });
       servers.assign(one);
       const { pid, ports } = await servers.reached(one.id, "running");
       assert(isAlive(pid));
       assert.equal(node.registered.get(one.id)?.port, ports[0]?.PublishedPort);
-      await until("it has spoken", () => outputOf(one) !== "");
+      await until("the process has written output", () => readOutput(one) !== "");
 
-      servers.want(one.id, "shutdown");
+      servers.setDesiredState(one.id, "shutdown");
       const { exitCode } = await servers.reached(one.id, "shutdown");
       assert.equal(exitCode, 143);
       assert(!isAlive(pid));
       assert.equal(node.registered.size, 0);
-      assert.equal(outputOf(one), `at ${ports[0]?.PublishedPort} 1\n`);
+      assert.equal(readOutput(one), `at ${ports[0]?.PublishedPort} 1\n`);
     }));
 
-  it("say what is wrong, each for itself", () =>
-    on(async (servers) => {
+  it("reports a specific error for each kind of failure", () =>
+    withNode(async (servers) => {
       const ends = async (one: TaskRow): Promise<readonly string[]> => {
         servers.assign(one);
         const { state, error } = await servers.ended(one.id);
@@ -94,8 +94,8 @@ describe("tasks as plain processes", () => {
       }
     }));
 
-  it("get secrets as files of their own, gone when they end", () =>
-    on(async (servers) => {
+  it("provides secrets as private files and removes them when the task ends", () =>
+    withNode(async (servers) => {
       const secret: SecretRow = {
         ...{ id: "s1", createIndex: 1, modifyIndex: 1, createdAt: 0, updatedAt: 0 },
         spec: { Name: "key", Labels: {}, Data: Buffer.from("open sesame").toString("base64") },
@@ -108,28 +108,28 @@ describe("tasks as plain processes", () => {
       });
       servers.assign(one);
       await servers.reached(one.id, "running");
-      const [content, place = "", mode] = await until("it has read it", () => {
-        const lines = outputOf(one).split("\n");
+      const [content, place = "", mode] = await until("the process has read the secret", () => {
+        const lines = readOutput(one).split("\n");
         return lines.length === 4 && lines;
       });
       assert.deepEqual([content, mode], ["open sesame", "400"]);
-      servers.want(one.id, "shutdown");
+      servers.setDesiredState(one.id, "shutdown");
       await servers.reached(one.id, "shutdown");
       assert.throws(() => readFileSync(join(place, "db/key")), { code: "ENOENT" });
     }));
 
-  it("run when they are well, and end when they are ill", () =>
-    on(async (servers, node) => {
-      const well = join(folder, "well");
-      const check = { Test: ["CMD-SHELL", `cat ${well}`], Interval: 50 * MS, Timeout: 60_000 * MS, Retries: 2, StartPeriod: 600_000 * MS };
+  it("reports running once healthy and stops the process when it becomes unhealthy", () =>
+    withNode(async (servers, node) => {
+      const healthFile = join(folder, "well");
+      const check = { Test: ["CMD-SHELL", `cat ${healthFile}`], Interval: 50 * MS, Timeout: 60_000 * MS, Retries: 2, StartPeriod: 600_000 * MS };
       const one = script("sleep 1000", { Healthcheck: check });
       servers.assign(one);
       await servers.reached(one.id, "starting");
       assert.equal(node.registered.size, 0);
-      writeFileSync(well, "");
+      writeFileSync(healthFile, "");
       await servers.reached(one.id, "running");
       assert.equal(node.registered.size, 1);
-      rmSync(well);
+      rmSync(healthFile);
       const { error } = await servers.ended(one.id);
       assert.match(error, /^task: non-zero exit \(143\): unhealthy: cat: .*well.*: No such file or directory$/);
       assert.equal(node.registered.size, 0);
@@ -140,12 +140,12 @@ describe("tasks as plain processes", () => {
       assert.deepEqual(servers.states.get(never.id)?.includes("running"), false);
     }));
 
-  it("have their output kept, the end of it when it is long", () =>
-    on(async (servers, node) => {
+  it("retains process output and keeps the tail of long output", () =>
+    withNode(async (servers, node) => {
       const ALL = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
-      const linesOf = async ({ id }: TaskRow, wish: Partial<TaskLogOptions> = {}): Promise<readonly string[]> => {
+      const readLines = async ({ id }: TaskRow, options: Partial<TaskLogOptions> = {}): Promise<readonly string[]> => {
         let lines: readonly LogLine[] = [];
-        for (const { lines: some } of node.runner.logs({ taskId: id }, { ...ALL, ...wish }, new AbortController().signal))
+        for (const { lines: some } of node.runner.logs({ taskId: id }, { ...ALL, ...options }, new AbortController().signal))
           for await (const part of some) lines = lines.concat(part);
         return lines.map(({ stream, text }) => `${stream} ${text.toString()}`);
       };
@@ -154,34 +154,34 @@ describe("tasks as plain processes", () => {
       const talks = script(`echo one; until test -e ${go}; do sleep 0.05; done; echo two >&2; printf three`);
       servers.assign(talks);
       await servers.reached(talks.id, "running");
-      const followed = linesOf(talks, { follow: true });
-      await until("its first line is there", async () => (await linesOf(talks)).length === 1);
-      const between = await until("a later moment than that of the first line", () => Date.now() > began + 500 && Date.now());
+      const followed = readLines(talks, { follow: true });
+      await until("the first line is logged", async () => (await readLines(talks)).length === 1);
+      const between = await until("the clock has passed the first line's timestamp", () => Date.now() > began + 500 && Date.now());
       writeFileSync(go, "");
       await servers.ended(talks.id);
       const all = ["stdout one", "stderr two", "stdout three"];
-      assert.deepEqual([...(await linesOf(talks))].sort(), [...all].sort());
+      assert.deepEqual([...(await readLines(talks))].sort(), [...all].sort());
       assert.deepEqual([...(await followed)].sort(), [...all].sort());
-      assert.deepEqual(await linesOf(talks, { stderr: false }), ["stdout one", "stdout three"]);
-      assert.deepEqual(await linesOf(talks, { sinceMs: between, stdout: false }), ["stderr two"]);
-      assert.deepEqual(await linesOf(talks, { untilMs: began - 1 }), []);
-      assert.equal((await linesOf(talks, { tail: 1 })).length, 1);
+      assert.deepEqual(await readLines(talks, { stderr: false }), ["stdout one", "stdout three"]);
+      assert.deepEqual(await readLines(talks, { sinceMs: between, stdout: false }), ["stderr two"]);
+      assert.deepEqual(await readLines(talks, { untilMs: began - 1 }), []);
+      assert.equal((await readLines(talks, { tail: 1 })).length, 1);
 
       const long = script("seq 1000000; exec sleep 1000");
       servers.assign(long);
       await servers.reached(long.id, "running");
-      await until("its end is there", async () => {
-        assert.deepEqual(await linesOf(long, { tail: 1 }), ["stdout 1000000"]);
+      await until("the last line is logged", async () => {
+        assert.deepEqual(await readLines(long, { tail: 1 }), ["stdout 1000000"]);
         return true;
       });
-      const before = await until("it is cut", () => sizeOf(long, "output.1"));
+      const before = await until("the log is rotated", () => getLogSize(long, "output.1"));
       assert(before <= 4 * 1024 * 1024, `${before} bytes`);
-      const kept = (await linesOf(long)).map((line) => Number(line.slice("stdout ".length)));
-      assert.deepEqual([kept.length, kept.at(-1)], [1_000_001 - (kept[0] ?? 0), 1_000_000]);
+      const retained = (await readLines(long)).map((line) => Number(line.slice("stdout ".length)));
+      assert.deepEqual([retained.length, retained.at(-1)], [1_000_001 - (retained[0] ?? 0), 1_000_000]);
     }));
 
-  it("run on over a restart of the agent, which takes them over", async () => {
-    const servers = new Servers();
+  it("adopts running processes after an agent restart", async () => {
+    const servers = new FakeServers();
     const [one, dies] = [script("sleep 1000"), script("sleep 1000")];
     let running: TaskStatus | undefined;
     {
@@ -194,26 +194,26 @@ describe("tasks as plain processes", () => {
     process.kill(servers.tasks.get(dies.id)?.status.pid ?? 0, "SIGKILL");
     await using node = new TestNode(servers, { engine: undefined, folder, processes: true });
     assert.equal((await servers.ended(dies.id)).error, "task: non-zero exit (137)");
-    await until("it is registered again", () => node.registered.has(one.id));
+    await until("the task is registered again", () => node.registered.has(one.id));
     assert.deepEqual(node.registered.get(one.id)?.port, running.ports[0]?.PublishedPort);
     assert.equal(servers.states.get(one.id)?.at(-1), "running");
     servers.forget(one.id);
-    await until("it has ended", () => !isAlive(running.pid));
+    await until("the process has exited", () => !isAlive(running.pid));
     await node.runner.removeAll();
   });
 
-  it("run as another user, and under limits", async (t) => {
+  it("runs a process as another user and with resource limits", async (t) => {
     if (process.getuid?.() !== 0) {
       cannotRun(t, "root (processes as other users)");
       return;
     }
     if ((await new RealLimitedGroups().checkLimits()) !== undefined) return cannotRun(t, "cgroups (limits of processes)");
-    await on(async (servers) => {
+    await withNode(async (servers) => {
       const limits = { Resources: { Limits: { MemoryBytes: 50 * 1024 * 1024, NanoCPUs: 5e8, Pids: 20 } }, ForceUpdate: 0 };
       const one = script("id -u; id -g; echo $HOME; sleep 1000", { User: "nobody" });
       const big = task({ Image: "process", Args: [process.execPath, "-e", "Buffer.alloc(2e8, 1)"], User: "65534" });
       for (const each of [one, big]) servers.assign({ ...each, spec: { ...each.spec, ...limits } });
-      await until("it has told who it is", () => outputOf(one) === "65534\n65534\n/nonexistent\n");
+      await until("the process has printed its user", () => readOutput(one) === "65534\n65534\n/nonexistent\n");
       const { error } = await servers.ended(big.id);
       assert.equal(error, "task: non-zero exit (137): out of memory");
     });

@@ -9,7 +9,7 @@ import { cannotRun } from "../../support/missing.ts";
 import { isAlive, removeFolder, scratchFolder } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { TestNode } from "../../unit/agent/tasks/node.ts";
-import { Servers, task } from "../../unit/agent/tasks/servers.ts";
+import { FakeServers, task } from "../../unit/agent/tasks/servers.ts";
 
 describe("the script that stops process tasks at shutdown", () => {
   it("uses each task's own stop signal and grace period", async (t) => {
@@ -20,7 +20,7 @@ describe("the script that stops process tasks at shutdown", () => {
     const graceful = task({ Image: "process", Args: script("trap 'sleep 1; exit 5' USR1"), StopSignal: "SIGUSR1", StopGracePeriod: 600e9 });
     const stubborn = task({ Image: "process", Args: script("trap '' TERM"), StopGracePeriod: 1e9 });
     const read = (id: string, name: string): string => readFileSync(join(data, "tasks/processes", id, name), "utf8");
-    const servers = new Servers();
+    const servers = new FakeServers();
     const pids: number[] = [];
     {
       await using _node = new TestNode(servers, { engine: undefined, folder: join(data, "tasks"), processes: true });

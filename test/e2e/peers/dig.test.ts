@@ -18,12 +18,12 @@ describe("dig", () => {
   });
   after(() => agent[Symbol.asyncDispose]());
 
-  async function dig(t: TestContext, ...words: readonly string[]): Promise<string | undefined> {
+  async function dig(t: TestContext, ...args: readonly string[]): Promise<string | undefined> {
     if (!existsSync(DIG)) {
-      cannotRun(t, "dig (bind9-dnsutils), which asks over DNS");
+      cannotRun(t, "dig (bind9-dnsutils), used as a DNS client");
       return undefined;
     }
-    const { stdout } = await run(DIG, [`@${agent.address}`, "-p", "8600", "+tries=2", "+time=10", ...words]);
+    const { stdout } = await run(DIG, [`@${agent.address}`, "-p", "8600", "+tries=2", "+time=10", ...args]);
     return stdout;
   }
 
@@ -60,16 +60,16 @@ describe("dig", () => {
     ["wide.service.consul A", /status: NOERROR/, /ANSWER: 0, AUTHORITY: 1/],
     ["example.com", /status: REFUSED/],
   ];
-  for (const [words, ...lines] of QUESTIONS) {
-    it(`${words}`, async (t) => {
-      const said = await dig(t, ...words.split(" "));
-      if (said === undefined) return;
-      for (const line of lines) assert.match(said, line);
-      assert.doesNotMatch(said, /malformed|Got bad packet|extra bytes/i);
+  for (const [args, ...lines] of QUESTIONS) {
+    it(`${args}`, async (t) => {
+      const output = await dig(t, ...args.split(" "));
+      if (output === undefined) return;
+      for (const line of lines) assert.match(output, line);
+      assert.doesNotMatch(output, /malformed|Got bad packet|extra bytes/i);
     });
   }
 
-  it("is answered by the new settings after a reload, but under the old domain (Consul 1.8.7)", async () => {
+  it("applies new settings after a reload but keeps the old domain (Consul 1.8.7)", async () => {
     await agent.reconfigure({ domain: "other", dns_config: { node_ttl: "9s", service_ttl: { "*": "8s" }, a_record_limit: 1 } });
     assert.deepEqual((await agent.answer("A n1.node.consul"))?.answer, ["n1.node.consul 9 IN A 10.0.1.1"]);
     const web = (await agent.answer("A web.service.consul"))?.answer ?? [];

@@ -6,14 +6,14 @@ import { cannotRun } from "../../support/missing.ts";
 import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
-import { ask, type Heard } from "../../unit/api/dns/asking.ts";
+import { queryDns, type TestDnsResponse } from "../../unit/api/dns/client.ts";
 import { DnsAgent } from "../../unit/api/dns/recording.ts";
 
 const DNSMASQ = "/usr/sbin/dnsmasq";
 const PORT = 5353;
 
-describe("dnsmasq, which asks us for a domain", () => {
-  const folder = scratchFolder("dnsmasq");
+describe("dnsmasq forwarding a domain to the agent", () => {
+  const directory = scratchFolder("dnsmasq");
   let agent: DnsAgent;
   let dnsmasq: RunningProgram | undefined;
   let address = "";
@@ -22,7 +22,7 @@ describe("dnsmasq, which asks us for a domain", () => {
     if (!existsSync(DNSMASQ)) return;
     agent = await DnsAgent.start(PROGRAM, { dns_config: { service_ttl: { db: "60s" }, enable_truncate: true } });
     await agent.fill();
-    // another address of the agent's own part of the loopback network
+    // Use another address in the agent's loopback subnet.
     address = agent.address.replace(/\.1$/, ".2");
     const args = [
       "--keep-in-foreground",
@@ -37,23 +37,23 @@ describe("dnsmasq, which asks us for a domain", () => {
     const upstream = `${agent.address}#8600`;
     args.push(`--listen-address=${address}`, `--port=${PORT}`, "--edns-packet-max=4096", `--server=/consul/${upstream}`, `--rev-server=10.0.0.0/8,${upstream}`);
     if (process.getuid?.() === 0) args.push("--user=root");
-    dnsmasq = new RunningProgram({ command: DNSMASQ, args, logFile: join(folder, "log") });
-    await until("dnsmasq answers", async () => (await asked("A n1.node.consul", 1_000))?.answer.length === 1);
+    dnsmasq = new RunningProgram({ command: DNSMASQ, args, logFile: join(directory, "log") });
+    await until("dnsmasq responds", async () => (await asked("A n1.node.consul", 1_000))?.answer.length === 1);
   });
   after(async () => {
     await dnsmasq?.kill();
     await agent?.[Symbol.asyncDispose]();
-    removeFolder(folder);
+    removeFolder(directory);
   });
 
-  function asked(text: string, patienceMs?: number): Promise<Heard | undefined> {
-    return ask({ server: address, port: PORT, text }, patienceMs);
+  function asked(text: string, timeoutMs?: number): Promise<TestDnsResponse | undefined> {
+    return queryDns({ server: address, port: PORT, text }, timeoutMs);
   }
 
-  /** A test that needs dnsmasq. */
-  function through(name: string, test: (t: TestContext) => Promise<void>): void {
+  /** Defines a test that requires dnsmasq. */
+  function itWithDnsmasq(name: string, test: (t: TestContext) => Promise<void>): void {
     it(name, async (t) => {
-      if (!existsSync(DNSMASQ)) return cannotRun(t, "dnsmasq (dnsmasq-base), which asks over DNS");
+      if (!existsSync(DNSMASQ)) return cannotRun(t, "dnsmasq (dnsmasq-base), used as a DNS forwarder");
       await test(t);
     });
   }
@@ -73,14 +73,14 @@ describe("dnsmasq, which asks us for a domain", () => {
     ["SRV many.service.consul edns=4096", /^NOERROR (?!.*\btc\b)/, 40],
   ];
   for (const [question, head, answers] of ROWS) {
-    through(`passes on what we say to ${question}`, async () => {
-      const heard = await asked(question);
-      assert.match(heard?.head ?? "", head);
-      assert.equal(heard?.answer.length, answers);
+    itWithDnsmasq(`forwards the response to ${question}`, async () => {
+      const response = await asked(question);
+      assert.match(response?.head ?? "", head);
+      assert.equal(response?.answer.length, answers);
     });
   }
 
-  through("shows services that come and go in its next answer where their TTL is 0", async () => {
+  itWithDnsmasq("reflects registration changes immediately when the TTL is 0", async () => {
     const register = (port: number): Promise<unknown> =>
       agent.api.json("PUT", "/v1/catalog/register", {
         body: JSON.stringify({ Node: "n4", Address: "10.0.1.4", Service: { ID: "web4", Service: "web", Port: port } }),
@@ -93,7 +93,7 @@ describe("dnsmasq, which asks us for a domain", () => {
     }
   });
 
-  through("keeps an answer for the TTL that we give, and asks us no more", async () => {
+  itWithDnsmasq("caches a response for its TTL", async () => {
     const first = await asked("A db.service.consul edns=1232");
     await agent.api.json("PUT", "/v1/catalog/deregister", { body: JSON.stringify({ Node: "n1", ServiceID: "db1" }) });
     const second = await asked("A db.service.consul edns=1232");

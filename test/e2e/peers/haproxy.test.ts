@@ -11,46 +11,48 @@ import { until } from "../../support/until.ts";
 import { DnsAgent } from "../../unit/api/dns/recording.ts";
 
 const HAPROXY = "/usr/sbin/haproxy";
-const DOORS = { every: 8081, tagged: 8082, node: 8083 } as const;
-/** More requests in a row than there are servers behind any door, which takes them in turn. */
+const FRONTENDS = { every: 8081, tagged: 8082, node: 8083 } as const;
+/** Requests per round. Exceeds the number of servers in any round-robin backend. */
 const ROUND = 8;
 
 /**
- * A connection that HAProxy keeps to a server goes on to the old address when the server gets another, so none is kept. Servers are found by SRV records, by those of a tag, and by the name of a node; what was found is forgotten at once.
+ * Builds an HAProxy configuration that discovers servers by SRV record, by tag and by node name,
+ * with minimal caching. Keep-alive to servers is off because open connections would stay on the old
+ * address.
  */
 function configuration(address: string): string {
   const found = "resolvers agent resolve-prefer ipv4 init-addr none";
-  const door = (name: keyof typeof DOORS, servers: string): string =>
-    `frontend ${name}-door\n  bind ${address}:${DOORS[name]}\n  default_backend ${name}\nbackend ${name}\n  balance roundrobin\n  ${servers} ${found}\n`;
+  const frontend = (name: keyof typeof FRONTENDS, servers: string): string =>
+    `frontend ${name}-door\n  bind ${address}:${FRONTENDS[name]}\n  default_backend ${name}\nbackend ${name}\n  balance roundrobin\n  ${servers} ${found}\n`;
   return [
     "global\n  maxconn 200\ndefaults\n  mode http\n  timeout connect 5s\n  timeout client 30s\n  timeout server 30s\n  option http-server-close\n",
     `resolvers agent\n  nameserver first ${address}:8600\n  accepted_payload_size 8192\n  timeout resolve 200ms\n  timeout retry 1s\n`,
     ...["valid", "obsolete", "nx", "other", "refused", "timeout"].map((state) => `  hold ${state} 100ms\n`),
-    door("every", "server-template s 5 _front._tcp.service.consul"),
-    door("tagged", "server-template s 3 _front._blue.service.consul"),
-    door("node", "server s self.node.consul:9003"),
+    frontend("every", "server-template s 5 _front._tcp.service.consul"),
+    frontend("tagged", "server-template s 3 _front._blue.service.consul"),
+    frontend("node", "server s self.node.consul:9003"),
   ].join("");
 }
 
-/** The agent, servers that answer with their names, and the real HAProxy before them. */
-class Scene implements AsyncDisposable {
+/** Runs an agent, HTTP servers that respond with their names, and HAProxy in front of them. */
+class HaproxyFixture implements AsyncDisposable {
   readonly #agent: DnsAgent;
-  readonly #folder = scratchFolder("haproxy");
+  readonly #directory = scratchFolder("haproxy");
   readonly #servers: Server[] = [];
-  readonly #doors: Readonly<Record<keyof typeof DOORS, Api>>;
+  readonly #frontends: Readonly<Record<keyof typeof FRONTENDS, Api>>;
   #haproxy: RunningProgram | undefined;
 
   private constructor(agent: DnsAgent) {
     this.#agent = agent;
-    const door = (port: number): Api => new Api(agent.address, port);
-    this.#doors = { every: door(DOORS.every), tagged: door(DOORS.tagged), node: door(DOORS.node) };
+    const frontend = (port: number): Api => new Api(agent.address, port);
+    this.#frontends = { every: frontend(FRONTENDS.every), tagged: frontend(FRONTENDS.tagged), node: frontend(FRONTENDS.node) };
   }
 
-  static async open(): Promise<Scene> {
-    return new Scene(await DnsAgent.start(PROGRAM, {}));
+  static async open(): Promise<HaproxyFixture> {
+    return new HaproxyFixture(await DnsAgent.start(PROGRAM, {}));
   }
 
-  /** Makes a server with a port of its own, at the agent's address or at another, and registers it, passing. */
+  /** Starts a server on the agent's address or another one, and registers it as passing. */
   async add(name: string, { tag, port, elsewhere }: { readonly tag: string; readonly port: number; readonly elsewhere: boolean }): Promise<void> {
     const address = elsewhere ? this.#agent.address.replace(/\d+$/, String(port % 100)) : this.#agent.address;
     const server = createServer((_request, answer) => answer.end(name));
@@ -66,17 +68,19 @@ class Scene implements AsyncDisposable {
   }
 
   startHaproxy(): void {
-    const file = join(this.#folder, "haproxy.cfg");
+    const file = join(this.#directory, "haproxy.cfg");
     writeFileSync(file, configuration(this.#agent.address));
-    this.#haproxy = new RunningProgram({ command: HAPROXY, args: ["-db", "-f", file], logFile: join(this.#folder, "log") });
+    this.#haproxy = new RunningProgram({ command: HAPROXY, args: ["-db", "-f", file], logFile: join(this.#directory, "log") });
   }
 
-  /** Waits until these answer behind a door, all of them and nobody else; nobody is a 503. */
-  async see(door: keyof typeof DOORS, expected: readonly string[]): Promise<void> {
-    await until(`behind "${door}": ${expected.join(", ") || "nobody"}`, async () => {
+  /**
+   * Waits until exactly the expected servers respond through a frontend. An empty list expects 503.
+   */
+  async waitForServers(frontend: keyof typeof FRONTENDS, expected: readonly string[]): Promise<void> {
+    await until(`behind "${frontend}": ${expected.join(", ") || "nobody"}`, async () => {
       const seen = new Set<string>();
       for (let at = 0; at < ROUND; at++) {
-        const { status, body } = await this.#doors[door].ask("GET", "/");
+        const { status, body } = await this.#frontends[frontend].ask("GET", "/");
         seen.add(status === 200 ? body.toString() : `${status}`);
       }
       return assert.deepEqual([...seen].sort(), expected.length === 0 ? ["503"] : [...expected].sort()) === undefined;
@@ -89,46 +93,46 @@ class Scene implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#haproxy?.kill();
-    for (const api of Object.values(this.#doors)) api.close();
+    for (const api of Object.values(this.#frontends)) api.close();
     for (const server of this.#servers) {
       server.close();
       server.closeAllConnections();
     }
     await this.#agent[Symbol.asyncDispose]();
-    removeFolder(this.#folder);
+    removeFolder(this.#directory);
   }
 }
 
-describe("the real HAProxy with server templates", { timeout: 300_000 }, () => {
-  it("sends requests to what SRV and A records name, and follows every change", async (t: TestContext) => {
+describe("HAProxy with server templates", { timeout: 300_000 }, () => {
+  it("routes to the targets of SRV and A records and follows changes", async (t: TestContext) => {
     if (!existsSync(HAPROXY)) {
-      cannotRun(t, "haproxy, which finds its servers over DNS");
+      cannotRun(t, "haproxy, used for DNS service discovery");
       return;
     }
-    await using scene = await Scene.open();
-    await scene.add("one", { tag: "blue", port: 9011, elsewhere: true });
-    await scene.add("two", { tag: "green", port: 9012, elsewhere: true });
-    await scene.add("three", { tag: "blue", port: 9003, elsewhere: false });
-    scene.startHaproxy();
+    await using fixture = await HaproxyFixture.open();
+    await fixture.add("one", { tag: "blue", port: 9011, elsewhere: true });
+    await fixture.add("two", { tag: "green", port: 9012, elsewhere: true });
+    await fixture.add("three", { tag: "blue", port: 9003, elsewhere: false });
+    fixture.startHaproxy();
 
-    await scene.see("every", ["one", "two", "three"]);
-    await scene.see("tagged", ["one", "three"]);
-    await scene.see("node", ["three"]);
+    await fixture.waitForServers("every", ["one", "two", "three"]);
+    await fixture.waitForServers("tagged", ["one", "three"]);
+    await fixture.waitForServers("node", ["three"]);
 
-    await scene.put("check/fail/service:two");
-    await scene.see("every", ["one", "three"]);
+    await fixture.put("check/fail/service:two");
+    await fixture.waitForServers("every", ["one", "three"]);
 
-    await scene.add("four", { tag: "blue", port: 9014, elsewhere: true });
-    await scene.put("service/deregister/one");
-    await scene.put("check/pass/service:two");
-    await scene.see("every", ["two", "three", "four"]);
-    await scene.see("tagged", ["three", "four"]);
+    await fixture.add("four", { tag: "blue", port: 9014, elsewhere: true });
+    await fixture.put("service/deregister/one");
+    await fixture.put("check/pass/service:two");
+    await fixture.waitForServers("every", ["two", "three", "four"]);
+    await fixture.waitForServers("tagged", ["three", "four"]);
 
-    await scene.put("maintenance?enable=true");
-    await scene.see("every", []);
-    await scene.see("node", ["three"]);
-    await scene.put("maintenance?enable=false");
-    await scene.see("every", ["two", "three", "four"]);
-    assert.doesNotMatch(scene.log(), /DNS (timeout|refused|other|invalid)|ALERT.*pars/i);
+    await fixture.put("maintenance?enable=true");
+    await fixture.waitForServers("every", []);
+    await fixture.waitForServers("node", ["three"]);
+    await fixture.put("maintenance?enable=false");
+    await fixture.waitForServers("every", ["two", "three", "four"]);
+    assert.doesNotMatch(fixture.log(), /DNS (timeout|refused|other|invalid)|ALERT.*pars/i);
   });
 });

@@ -1,5 +1,5 @@
 import type { RuntimeConfig } from "../../../src/daemon/config/index.ts";
-import { configOf } from "../../unit/server/cluster.ts";
+import { createServerConfig } from "../../unit/server/cluster.ts";
 
 const GOSSIP_PORT = 8301;
 /** With these a server that is away for a second or so is failed in the eyes of the others. */
@@ -16,7 +16,7 @@ interface SimulatedServer {
 
 /** Configuration of a simulated server: waits are shorter than in earnest, and snapshots more frequent, so that more happens within a storm. */
 export function settingsFor({ id, name, host, address, pool }: SimulatedServer): RuntimeConfig {
-  const base = configOf(1);
+  const base = createServerConfig(1);
   const place = `${host}:${GOSSIP_PORT}`;
   const lan = pool === undefined ? undefined : { bind: place, advertise: place, allowedNetworks: [], reconnectTimeoutMs: 72 * 3_600_000, timing: TIMING };
   return {

@@ -5,20 +5,20 @@ import type { Admission } from "../../../src/model/index.ts";
 import { Admissions } from "../../../src/orchestrator/admissions.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
-const ask = (agentId: string, more: Partial<Admission> = {}): Admission => ({
+const joinRequest = (agentId: string, more: Partial<Admission> = {}): Admission => ({
   ...{ secret: "worker-secret", agentName: agentId, agentId, address: "10.0.0.1", managerAddress: "", availability: "active" },
   ...more,
 });
 
-describe("agents that join together", () => {
-  it("become nodes in one write, but for those that are refused", async () => {
+describe("concurrent admissions", () => {
+  it("admits all valid agents in one write and rejects the invalid one", async () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
     const admissions = new Admissions(swarm.context, new SerialQueue(10));
     const before = swarm.view.index;
-    const refused = admissions.take(ask("stranger", { secret: "guessed" }));
-    const joining = Array.from({ length: 50 }, (_, at) => admissions.take(ask(`agent${at}`, at === 7 ? { secret: "manager-secret" } : {})));
-    await assert.rejects(refused, { code: "permission-denied" });
+    const rejected = admissions.take(joinRequest("stranger", { secret: "guessed" }));
+    const joining = Array.from({ length: 50 }, (_, at) => admissions.take(joinRequest(`agent${at}`, at === 7 ? { secret: "manager-secret" } : {})));
+    await assert.rejects(rejected, { code: "permission-denied" });
     const admitted = await Promise.all(joining);
 
     assert.deepEqual(new Set(admitted.map(({ nodeId }) => swarm.view.nodes.get(nodeId)?.createIndex)), new Set([before + 1]));
@@ -29,19 +29,19 @@ describe("agents that join together", () => {
     );
   });
 
-  it("get the name that they have in the pool when they come without a join token", async () => {
+  it("uses the gossip name of an agent that has no join token", async () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
-    swarm.sight("member", "alive");
-    const { nodeId } = await new Admissions(swarm.context, new SerialQueue(10)).take(ask("member", { secret: "", agentName: "another" }));
+    swarm.setMemberStatus("member", "alive");
+    const { nodeId } = await new Admissions(swarm.context, new SerialQueue(10)).take(joinRequest("member", { secret: "", agentName: "another" }));
     assert.equal(swarm.view.nodes.get(nodeId)?.agentName, "member");
   });
 
-  it("are one node when they are one agent that asks twice", async () => {
+  it("leaves one node when the same agent joins twice", async () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
     const admissions = new Admissions(swarm.context, new SerialQueue(10));
-    const [first, second] = await Promise.all([admissions.take(ask("agent")), admissions.take(ask("agent"))]);
+    const [first, second] = await Promise.all([admissions.take(joinRequest("agent")), admissions.take(joinRequest("agent"))]);
     assert.notEqual(first?.nodeId, second?.nodeId);
     assert.deepEqual(
       [...swarm.view.nodes.entries()].map(([id]) => id),

@@ -22,11 +22,11 @@ async function startCluster(spec: Partial<SwarmSpec> = GRACE): Promise<ApiSwarm>
   return swarm;
 }
 
-const nodeOf = (swarm: ApiSwarm, id = "n1"): NodeRow => swarm.view.nodes.get(id) ?? assert.fail();
+const getNode = (swarm: ApiSwarm, id = "n1"): NodeRow => swarm.view.nodes.get(id) ?? assert.fail();
 const announceStop = (swarm: ApiSwarm) => new Reports(swarm.context).take({ nodeId: "n1", stopping: true, statuses: [] });
 
 async function restart(swarm: ApiSwarm): Promise<void> {
-  swarm.sight("n1", "alive");
+  swarm.setMemberStatus("n1", "alive");
   await admit(swarm.context, { secret: "", agentName: "n1", agentId: "n1", address: "10.0.0.1", managerAddress: "", availability: "active" });
   await swarm.run(500);
 }
@@ -35,12 +35,12 @@ const STOPS: Readonly<Record<string, (swarm: ApiSwarm) => Promise<void>>> = {
   "a manager that announced its stop": async (swarm) => {
     await announceStop(swarm);
     await swarm.run(200);
-    swarm.sight("n1", "failed");
+    swarm.setMemberStatus("n1", "failed");
   },
   "a worker of an earlier version that left the gossip pool": async (swarm) => {
-    swarm.sight("n1", "leaving");
+    swarm.setMemberStatus("n1", "leaving");
     await swarm.run(200);
-    swarm.sight("n1", "left");
+    swarm.setMemberStatus("n1", "left");
   },
 };
 
@@ -54,10 +54,10 @@ for (const [name, stop] of Object.entries(STOPS)) {
       swarm.lead();
       swarm.addService("new", { Mode: { Replicated: { Replicas: 2 } } });
       await swarm.run(1_000);
-      assert.equal(nodeOf(swarm).status.state, "unknown");
+      assert.equal(getNode(swarm).status.state, "unknown");
       assert.deepEqual(swarm.running("new"), ["1@n2", "2@n2"]);
       await restart(swarm);
-      assert.deepEqual(nodeOf(swarm).status, { state: "ready", message: "", address: "10.0.0.1" });
+      assert.deepEqual(getNode(swarm).status, { state: "ready", message: "", address: "10.0.0.1" });
       await swarm.run(5_000);
       assert.deepEqual(swarm.tasks("web"), tasks);
     });
@@ -68,7 +68,7 @@ for (const [name, stop] of Object.entries(STOPS)) {
       await swarm.run(3_500);
       assert.deepEqual(swarm.running("web"), ["1@n1"]);
       await swarm.run(2_000);
-      assert.equal(nodeOf(swarm).status.state, "down");
+      assert.equal(getNode(swarm).status.state, "down");
       assert.deepEqual(swarm.running("web"), ["1@n2"]);
     });
   });
@@ -79,27 +79,27 @@ describe("the restart grace period", () => {
     await using swarm = await startCluster();
     await announceStop(swarm);
     await swarm.run(200);
-    await new Reports(swarm.context).take({ nodeId: "n1", description: nodeOf(swarm).description, statuses: [] });
-    assert.equal(nodeOf(swarm).status.state, "unknown");
+    await new Reports(swarm.context).take({ nodeId: "n1", description: getNode(swarm).description, statuses: [] });
+    assert.equal(getNode(swarm).status.state, "unknown");
     await restart(swarm);
-    assert.equal(nodeOf(swarm).status.state, "ready");
-    swarm.sight("n1", "failed");
+    assert.equal(getNode(swarm).status.state, "ready");
+    swarm.setMemberStatus("n1", "failed");
     await swarm.run(1_000);
     assert.deepEqual(swarm.running("web"), ["1@n2"]);
   });
 
   it("does not apply to a node without tasks", async () => {
     await using swarm = await startCluster();
-    swarm.sight("n2", "left");
+    swarm.setMemberStatus("n2", "left");
     await swarm.run(200);
-    assert(hasLeft(nodeOf(swarm, "n2")));
+    assert(hasLeft(getNode(swarm, "n2")));
   });
 
   it("must be a duration that is not negative", async () => {
     await using swarm = await startCluster();
     for (const value of ["soon", "-1s"]) {
       const path = `POST /swarm/update?version=${swarm.view.cluster?.modifyIndex}`;
-      assert.match(await swarm.refusal(path, { Labels: { [RESTART_GRACE_LABEL]: value } }), /^400 invalid value .* kvorum.restart-grace/);
+      assert.match(await swarm.requestError(path, { Labels: { [RESTART_GRACE_LABEL]: value } }), /^400 invalid value .* kvorum.restart-grace/);
     }
   });
 });
@@ -107,11 +107,11 @@ describe("the restart grace period", () => {
 describe("a longer heartbeat period", () => {
   it("delays the failover of a silent node, which gets no new tasks meanwhile", async () => {
     await using swarm = await startCluster({ Dispatcher: { HeartbeatPeriod: 7e9 } });
-    swarm.sight("n1", "failed");
+    swarm.setMemberStatus("n1", "failed");
     await swarm.run(200);
     swarm.addService("new", { Mode: { Replicated: { Replicas: 2 } } });
     await swarm.run(5_000);
-    assert.deepEqual([nodeOf(swarm).status.state, ...swarm.running("web"), ...swarm.running("new")], ["ready", "1@n1", "1@n2", "2@n2"]);
+    assert.deepEqual([getNode(swarm).status.state, ...swarm.running("web"), ...swarm.running("new")], ["ready", "1@n1", "1@n2", "2@n2"]);
     await swarm.run(2_000);
     assert.deepEqual(swarm.running("web"), ["1@n2"]);
   });

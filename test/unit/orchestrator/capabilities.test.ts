@@ -25,8 +25,8 @@ async function createSwarm(nodes: readonly string[]): Promise<ApiSwarm> {
   const swarm = new ApiSwarm();
   swarm.addCluster();
   for (const name of nodes) swarm.addNode(name);
-  await swarm.got("POST /networks/create", { Name: "plain", Driver: "overlay" });
-  await swarm.got("POST /networks/create", { Name: "secure", Driver: "overlay", Options: { encrypted: "" } });
+  await swarm.requestOk("POST /networks/create", { Name: "plain", Driver: "overlay" });
+  await swarm.requestOk("POST /networks/create", { Name: "secure", Driver: "overlay", Options: { encrypted: "" } });
   return swarm;
 }
 
@@ -38,7 +38,7 @@ async function report(swarm: ApiSwarm, nodeId: string, changes: Partial<NodeDesc
 }
 
 async function createService(swarm: ApiSwarm, TaskTemplate: object, more: object = {}): Promise<string> {
-  return (await swarm.got("POST /services/create", { Name: "web", TaskTemplate, ...more }))["ID"] ?? "";
+  return (await swarm.requestOk("POST /services/create", { Name: "web", TaskTemplate, ...more }))["ID"] ?? "";
 }
 
 function wantedTasks(swarm: ApiSwarm, id: string): readonly TaskRow[] {
@@ -46,7 +46,7 @@ function wantedTasks(swarm: ApiSwarm, id: string): readonly TaskRow[] {
 }
 
 async function why(swarm: ApiSwarm, name: string): Promise<Explanation> {
-  return (await swarm.got(`GET /swarm/why?name=${name}`)) as unknown as Explanation;
+  return (await swarm.requestOk(`GET /swarm/why?name=${name}`)) as unknown as Explanation;
 }
 
 describe("scheduling by node capabilities", () => {
@@ -102,8 +102,8 @@ describe("scheduling by node capabilities", () => {
     await using swarm = new ApiSwarm();
     swarm.addNode("n1");
     await report(swarm, "n1", ENGINE_DOWN);
-    for (const path of ["/nodes", "/nodes/n1"]) assert.doesNotMatch(JSON.stringify(await swarm.got(`GET ${path}`)), /Capabilities|Outage/);
-    const nodes = await swarm.got("GET /nodes?capabilities=1");
+    for (const path of ["/nodes", "/nodes/n1"]) assert.doesNotMatch(JSON.stringify(await swarm.requestOk(`GET ${path}`)), /Capabilities|Outage/);
+    const nodes = await swarm.requestOk("GET /nodes?capabilities=1");
     assert.deepEqual(nodes[0]?.["MissingCapabilities"], [{ Name: "containers", Reason: "The engine is down" }]);
   });
 });
@@ -143,7 +143,7 @@ describe("an engine outage", () => {
     const taskIds = wantedTasks(swarm, id).map((task) => task.id);
     const table = new TrafficTable();
     const routed = (): readonly string[] => {
-      table.absorb(swarm.view);
+      table.applyView(swarm.view);
       return table.since(0, false).services.flatMap(({ tasks }) => tasks.map((task) => task.id));
     };
     assert.deepEqual(routed(), taskIds);

@@ -4,22 +4,22 @@ import { changesBetween } from "../../../src/orchestrator/index.ts";
 import { withoutTimes } from "../../../src/orchestrator/plan/index.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
-it("A node that leaves is down once, and what it reports of itself is no event", async () => {
+it("emits one down event for a leaving node and none for status message changes", async () => {
   await using swarm = new FakeSwarm();
   swarm.addNode("n1");
-  const told: unknown[] = [];
+  const events: unknown[] = [];
   const status = (state: "ready" | "disconnected" | "down", message: string): void => {
     const before = swarm.view;
     const row = before.nodes.get("n1");
     assert.ok(row !== undefined);
     swarm.write([{ table: "nodes", seen: undefined, put: { ...withoutTimes(row), status: { state, message, address: "" } } }]);
-    told.push(...changesBetween(before, swarm.view).map(({ action, attributes }) => ({ action, ...attributes })));
+    events.push(...changesBetween(before, swarm.view).map(({ action, attributes }) => ({ action, ...attributes })));
   };
   status("ready", "");
   status("ready", "another word");
   status("disconnected", "leaves");
   status("down", "has left");
-  assert.deepEqual(told, [
+  assert.deepEqual(events, [
     { action: "update", name: "n1", "state.new": "ready", "state.old": "unknown" },
     { action: "update", name: "n1", "state.new": "down", "state.old": "ready" },
   ]);

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 describe("Controllers", () => {
-  it("spread the replicas of a service over the nodes, and remove them with it", async () => {
+  it("spreads, scales and removes the replicas of a service", async () => {
     await using swarm = new FakeSwarm();
     for (const name of ["n1", "n2", "n3"]) swarm.addNode(name);
     swarm.addService("web", { Mode: { Replicated: { Replicas: 3 } } });
@@ -25,18 +25,18 @@ describe("Controllers", () => {
     );
   });
 
-  it("replace the tasks of a node that died at once", async () => {
+  it("replaces the tasks of a failed node immediately", async () => {
     await using swarm = new FakeSwarm();
     for (const name of ["n1", "n2"]) swarm.addNode(name);
     swarm.addService("web", { Mode: { Replicated: { Replicas: 4 } } });
     await swarm.run(1_000);
     swarm.nodes.get("n1")?.die();
-    swarm.sight("n1", "failed");
+    swarm.setMemberStatus("n1", "failed");
     await swarm.run(500);
     assert.deepEqual(swarm.running("web"), ["1@n2", "2@n2", "3@n2", "4@n2"]);
   });
 
-  it("start a task that keeps dying anew after a delay", async () => {
+  it("restarts a crash-looping task after a delay", async () => {
     await using swarm = new FakeSwarm({ behaviour: { ends: (_task, ranMs) => (ranMs >= 1_000 ? "failed" : undefined) } });
     swarm.addNode("n1");
     swarm.addService("web");
@@ -55,7 +55,7 @@ describe("Controllers", () => {
     await swarm.run(5_000);
     assert.equal(swarm.running("web").length, 1);
     await swarm.run(60_000);
-    // One that is there or comes, and four that were.
+    // One current task and four in the history.
     assert.equal(swarm.tasks("web").length, 5);
   });
 });

@@ -64,7 +64,7 @@ const TASK_WORKLOAD: Required<Omit<TaskSpec, "ContainerSpec" | "Placement">> = {
   ForceUpdate: 1,
   Runtime: "plugin",
 };
-/** Changes of `Name` and of the legacy `Networks` alone are refused by the API. */
+/** Omits `Name` and the legacy `Networks`, which the API does not allow to change on their own. */
 const HARMLESS: Record<Exclude<keyof ServiceSpec, "Name" | "Networks">, Readonly<Record<string, Edit>>> = {
   Labels: { "a label": (spec) => withLabel(spec, "team", "a") },
   Mode: {
@@ -84,15 +84,15 @@ const HARMLESS: Record<Exclude<keyof ServiceSpec, "Name" | "Networks">, Readonly
   },
 };
 
-const imageOf = ({ spec }: TaskRow): string => spec.ContainerSpec?.Image ?? "";
-const idsOf = (swarm: FakeSwarm): readonly string[] => swarm.tasks("app").map(({ id }) => id);
+const getImage = ({ spec }: TaskRow): string => spec.ContainerSpec?.Image ?? "";
+const listTaskIds = (swarm: FakeSwarm): readonly string[] => swarm.tasks("app").map(({ id }) => id);
 const edit = (swarm: FakeSwarm, change: Edit): void => swarm.setService("app", change(swarm.service("app").spec));
 const deploy = (swarm: FakeSwarm, Image: string): void => edit(swarm, (spec) => withContainer(spec, { Image }));
 
 /** Starts `app`. Jobs complete at once, and images whose name starts with `bad` crash. */
 async function start(spec: Partial<ServiceSpec> = {}): Promise<FakeSwarm> {
   const ends = (task: TaskRow, ranMs: number) => {
-    if (imageOf(task).startsWith("bad")) return ranMs >= 500 ? "failed" : undefined;
+    if (getImage(task).startsWith("bad")) return ranMs >= 500 ? "failed" : undefined;
     return task.jobIteration === undefined ? undefined : "complete";
   };
   const swarm = new FakeSwarm({ behaviour: { ends } });
@@ -117,21 +117,21 @@ for (const [name, change] of Object.values(HARMLESS).flatMap((edits) => Object.e
   describe(`an edit of ${name}`, () => {
     it("does not run a job again", async () => {
       await using swarm = await start({ Mode: { ReplicatedJob: {} } });
-      const ids = idsOf(swarm);
+      const ids = listTaskIds(swarm);
       edit(swarm, change);
       await swarm.run(300);
-      assert.deepEqual([swarm.service("app").job?.iteration, idsOf(swarm)], [0, ids]);
+      assert.deepEqual([swarm.service("app").job?.iteration, listTaskIds(swarm)], [0, ids]);
     });
 
     it("neither resumes a canary update nor pauses a promoted one", async () => {
       await using swarm = await start({ Labels: { [CANARY_LABEL]: "1" } });
       deploy(swarm, "app:2");
       await swarm.run(2_000);
-      const [ids, { updateStatus }] = [idsOf(swarm), swarm.service("app")];
+      const [ids, { updateStatus }] = [listTaskIds(swarm), swarm.service("app")];
       assert.equal(updateStatus?.awaitsPromotion, true);
       edit(swarm, change);
       await swarm.run(500);
-      assert.deepEqual([swarm.service("app").updateStatus, idsOf(swarm)], [updateStatus, ids]);
+      assert.deepEqual([swarm.service("app").updateStatus, listTaskIds(swarm)], [updateStatus, ids]);
       swarm.putService(promoteService(swarm.service("app"), swarm.clock.wall()));
       edit(swarm, (spec) => withLabel(withTask(spec, { Placement: { MaxReplicas: 9 } }), "again", ""));
       await swarm.run(3_000);
@@ -166,13 +166,13 @@ describe("a scheduled job", () => {
         await using swarm = await start({ Mode: { ReplicatedJob: {} }, Labels: { [SCHEDULE_LABEL]: "0 3 * * *" } });
         if (hasRun) edit(swarm, (spec) => withTask(spec, { ForceUpdate: 1 }));
         await swarm.run(2_500);
-        const ids = idsOf(swarm);
+        const ids = listTaskIds(swarm);
         assert.equal(ids.length, hasRun ? 1 : 0);
         edit(swarm, change);
         await swarm.run(300);
         swarm.rollBack("app");
         await swarm.run(300);
-        assert.deepEqual(idsOf(swarm), ids);
+        assert.deepEqual(listTaskIds(swarm), ids);
       });
     }
   }
@@ -191,7 +191,7 @@ describe("a job without a schedule", () => {
     await using swarm = await start({ Mode: { ReplicatedJob: {} } });
     deploy(swarm, "app:2");
     await swarm.run(500);
-    assert.deepEqual(swarm.tasks("app").map(imageOf).sort(), ["app:1", "app:2"]);
+    assert.deepEqual(swarm.tasks("app").map(getImage).sort(), ["app:1", "app:2"]);
   });
 
   it("completes its run when an impossible constraint is removed", async () => {

@@ -12,22 +12,22 @@ function completed(swarm: FakeSwarm, service: string): number {
 }
 
 describe("a job", () => {
-  it("runs to its end as often as it is asked to, some at a time, and no more", async () => {
+  it("runs exactly TotalCompletions tasks, at most MaxConcurrent at a time", async () => {
     await using swarm = new FakeSwarm({ behaviour: after(500) });
     for (const name of ["n1", "n2"]) swarm.addNode(name);
     swarm.addService("job", { Mode: { ReplicatedJob: { TotalCompletions: 5, MaxConcurrent: 2 } } });
-    let most = 0;
+    let peak = 0;
     await swarm.run(10_000, () => {
-      most = Math.max(most, swarm.tasks("job").filter(({ status }) => status.state === "running").length);
+      peak = Math.max(peak, swarm.tasks("job").filter(({ status }) => status.state === "running").length);
     });
-    assert.equal(most, 2);
+    assert.equal(peak, 2);
     assert.deepEqual(
       swarm.tasks("job").map(({ desiredState, status }) => `${desiredState} ${status.state}`),
       Array.from({ length: 5 }, () => "complete complete"),
     );
   });
 
-  it("runs once on each node where it is global, also on those that join later", async () => {
+  it("runs a global job once on each node, including nodes that join later", async () => {
     await using swarm = new FakeSwarm({ behaviour: after(100) });
     swarm.addNode("n1");
     swarm.addService("job", { Mode: { GlobalJob: {} } });
@@ -48,7 +48,7 @@ describe("a job", () => {
     assert.equal(completed(swarm, "job"), 4);
   });
 
-  it("tries again after a failure, unless its policy forbids it", async () => {
+  it("retries after a failure unless the restart policy forbids it", async () => {
     let failures = 0;
     const ends = (): "complete" | "failed" => (failures++ < 2 ? "failed" : "complete");
     await using swarm = new FakeSwarm({ behaviour: { ends } });
@@ -78,7 +78,7 @@ describe("a scheduled job", () => {
     return swarm;
   }
 
-  it("runs when it is due, and keeps the last runs", async () => {
+  it("runs on schedule and retains the most recent runs", async () => {
     await using swarm = await runs("", 1_000, 8);
     assert.equal(swarm.service("cron").job?.iteration, 8);
     assert.deepEqual(
@@ -90,10 +90,10 @@ describe("a scheduled job", () => {
     );
   });
 
-  it("runs by the clock of its time zone", async () => {
+  it("uses its configured time zone", async () => {
     await using swarm = new FakeSwarm({ behaviour: after(100) });
     swarm.addNode("n1");
-    // The test begins at midnight in UTC, which is half past five in Kolkata.
+    // The test starts at 00:00 UTC, which is 05:30 in Kolkata.
     const labels = { [SCHEDULE_LABEL]: "31 5 * * *", [TIME_ZONE_LABEL]: "Asia/Kolkata" };
     swarm.addService("cron", { Mode: { ReplicatedJob: {} }, Labels: labels });
     await swarm.run(50_000);
@@ -102,7 +102,7 @@ describe("a scheduled job", () => {
     assert.equal(swarm.service("cron").job?.iteration, 1);
   });
 
-  it("leaves out a run while the one before goes on, or begins it beside, or in its place", async () => {
+  it("skips, overlaps or replaces an active run according to the overlap policy", async () => {
     const active = (swarm: FakeSwarm): number => swarm.tasks("cron").filter(({ status }) => status.state === "running").length;
     await using forbidden = await runs("forbid", 90_000, 4);
     assert.deepEqual([forbidden.service("cron").job?.iteration, active(forbidden)], [2, 1]);

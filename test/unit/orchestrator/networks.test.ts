@@ -11,14 +11,14 @@ function addNetwork(swarm: FakeSwarm, name: string, spec: Partial<NetworkSpec> =
   swarm.write([{ table: "networks", seen: 0, put: row }]);
 }
 
-function on(...networks: readonly string[]): {
+function attachedTo(...networks: readonly string[]): {
   readonly TaskTemplate: { readonly ForceUpdate: number; readonly Networks: readonly { readonly Target: string }[] };
 } {
   return { TaskTemplate: { ForceUpdate: 0, Networks: networks.map((Target) => ({ Target })) } };
 }
 
-describe("Networks", () => {
-  it("get subnets of the cluster's pool that overlap with no other, and numbers of their own", async () => {
+describe("network allocation", () => {
+  it("allocates non-overlapping subnets from the pool and unique VXLAN IDs", async () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
     addNetwork(swarm, "a");
@@ -34,7 +34,7 @@ describe("Networks", () => {
     assert.equal(new Set(networks.slice(0, 3).map((row) => Object.values(row?.driverOptions ?? {})[0])).size, 3);
   });
 
-  it("get the subnets one after the other, so that a new one does not take the place of one that was just removed", async () => {
+  it("allocates subnets round-robin so that a freed subnet is reused last", async () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster({}, ["10.0.0.0/23", "10.9.0.0/24"]);
     const added = async (name: string): Promise<string | undefined> => {
@@ -52,7 +52,7 @@ describe("Networks", () => {
     assert.equal(await added("f"), undefined);
   });
 
-  it("say on their tasks why they have no subnet, and get one as soon as it is free", async () => {
+  it("reports a subnet allocation failure on the tasks and retries when one is freed", async () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster({}, ["10.0.0.0/24"]);
     swarm.addNode("n1");
@@ -60,7 +60,7 @@ describe("Networks", () => {
     await swarm.run(100);
     addNetwork(swarm, "same", { IPAM: { Driver: "default", Config: [{ Subnet: "10.0.0.64/26" }] } });
     addNetwork(swarm, "any", { EnableIPv6: true, IPAM: { Driver: "default", Config: [{ Subnet: "fd00:1::/64" }] } });
-    for (const name of ["same", "any"]) swarm.addService(name, on(name));
+    for (const name of ["same", "any"]) swarm.addService(name, attachedTo(name));
     await swarm.run(1_000);
     assert.deepEqual(
       ["same", "any"].map((name) => swarm.tasks(name)[0]?.status.error),
@@ -77,27 +77,27 @@ describe("Networks", () => {
     assert.match(swarm.tasks("same")[0]?.status.error ?? "", /overlaps with 10\.0\.0\.0\/24 of network any$/);
   });
 
-  it("give each service and each task an address of its own, also after a change of leader", async () => {
+  it("allocates unique addresses to services and tasks across a leader change", async () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
     swarm.addNode("n1");
     addNetwork(swarm, "front");
     addNetwork(swarm, "back");
-    swarm.addService("web", { ...on("front", "back"), Mode: { Replicated: { Replicas: 3 } } });
+    swarm.addService("web", { ...attachedTo("front", "back"), Mode: { Replicated: { Replicas: 3 } } });
     await swarm.run(1_000);
     swarm.lead();
-    swarm.addService("api", { ...on("back"), Mode: { Replicated: { Replicas: 3 } } });
+    swarm.addService("api", { ...attachedTo("back"), Mode: { Replicated: { Replicas: 3 } } });
     await swarm.run(1_000);
     assert.equal(swarm.running("web").length + swarm.running("api").length, 6);
-    const given = [
+    const allocated = [
       ...["web", "api"].flatMap((name) => swarm.service(name).endpoint.virtualIps.map(({ address }) => address)),
       ...["web", "api"].flatMap((name) => swarm.tasks(name).flatMap(({ networks }) => networks.flatMap(({ addresses }) => addresses))),
     ];
-    assert.equal(given.length, 3 + 9);
-    assert.equal(new Set(given).size, given.length);
+    assert.equal(allocated.length, 3 + 9);
+    assert.equal(new Set(allocated).size, allocated.length);
   });
 
-  it("give addresses to containers that are no tasks, where that is allowed, and none twice", async () => {
+  it("allocates unique addresses to standalone containers on attachable networks only", async () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
     swarm.addNode("n1");
@@ -109,7 +109,7 @@ describe("Networks", () => {
     assert.equal(await attach("open"), "10.9.9.2/29");
     assert.equal(await attach("open", "10.9.9.4"), "10.9.9.4/29");
     await assert.rejects(attach("closed"), /network closed not manually attachable/);
-    for (const address of ["10.9.9.1", "10.9.9.4", "10.1.1.1"]) await assert.rejects(attach("open", address), /is taken, or not one of its own/);
+    for (const address of ["10.9.9.1", "10.9.9.4", "10.1.1.1"]) await assert.rejects(attach("open", address), /is already in use or is outside network/);
     await new Attachments(swarm.context, swarm.controllers).name({ nodeId: "n1", networkId: "open", address: "10.9.9.4", names: ["guest"] });
     const { containers } = swarm.view.networks.get("open") ?? {};
     assert.deepEqual(containers, [
@@ -117,35 +117,35 @@ describe("Networks", () => {
       { nodeId: "n1", address: "10.9.9.4/29", names: ["guest"] },
     ]);
     swarm.lead();
-    swarm.addService("web", { ...on("open"), EndpointSpec: { Mode: "dnsrr" }, Mode: { Replicated: { Replicas: 3 } } });
+    swarm.addService("web", { ...attachedTo("open"), EndpointSpec: { Mode: "dnsrr" }, Mode: { Replicated: { Replicas: 3 } } });
     await swarm.run(1_000);
-    const given = swarm.tasks("web").flatMap(({ networks }) => networks.flatMap(({ addresses }) => addresses));
-    assert.deepEqual(given.sort(), ["10.9.9.3/29", "10.9.9.5/29", "10.9.9.6/29"]);
+    const allocated = swarm.tasks("web").flatMap(({ networks }) => networks.flatMap(({ addresses }) => addresses));
+    assert.deepEqual(allocated.sort(), ["10.9.9.3/29", "10.9.9.5/29", "10.9.9.6/29"]);
     await assert.rejects(attach("open"), /network open has no free address/);
     await new Attachments(swarm.context, swarm.controllers).detach({ nodeId: "n1", networkId: "open", address: "10.9.9.4" });
     await swarm.run(100);
     assert.equal(await attach("open"), "10.9.9.4/29");
   });
 
-  it("say on the task that no address is free, and go on when one is", async () => {
+  it("reports address exhaustion on the task and continues when an address is freed", async () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
     swarm.addNode("n1");
-    // Six addresses: the gateway's, the service's, four for tasks.
+    // Six usable addresses: one gateway, one VIP and four for tasks.
     addNetwork(swarm, "small", { IPAM: { Driver: "default", Config: [{ Subnet: "10.9.9.0/29" }] } });
-    swarm.addService("web", { ...on("small"), Mode: { Replicated: { Replicas: 5 } } });
+    swarm.addService("web", { ...attachedTo("small"), Mode: { Replicated: { Replicas: 5 } } });
     await swarm.run(1_000);
     assert.equal(swarm.running("web").length, 4);
     const waiting = swarm.tasks("web").find(({ status }) => status.state !== "running");
     assert.equal(waiting?.status.error, "network small has no free address");
-    // An update has no address for a new task beside the old one: it stops the old one first.
+    // With no spare address for a new task, the update must stop the old task first.
     swarm.setService("web", { Mode: { Replicated: { Replicas: 4 } } });
-    swarm.setService("web", { TaskTemplate: { ...on("small").TaskTemplate, ContainerSpec: { Image: "web:2" } } });
+    swarm.setService("web", { TaskTemplate: { ...attachedTo("small").TaskTemplate, ContainerSpec: { Image: "web:2" } } });
     await swarm.run(10_000);
     assert.deepEqual(swarm.images("web"), ["web:2", "web:2", "web:2", "web:2"]);
   });
 
-  it("publish a service on a port that no other has when it names none", async () => {
+  it("assigns an unused published port when none is specified", async () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
     addNetwork(swarm, "ingress", { Ingress: true });

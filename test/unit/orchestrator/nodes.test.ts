@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import type { ServiceSpec, SwarmChange } from "../../../src/model/index.ts";
 import { admit } from "../../../src/orchestrator/admissions.ts";
-import { sentenceOf } from "../../../src/orchestrator/plan/why/sentence.ts";
+import { describeTask } from "../../../src/orchestrator/plan/why/describe-task.ts";
 import { Reports } from "../../../src/orchestrator/reports.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
@@ -16,25 +16,25 @@ async function withNodes(names: readonly string[]): Promise<FakeSwarm> {
   return swarm;
 }
 
-describe("a node", () => {
-  it("that comes back before its tasks are replaced keeps them", async () => {
+describe("node lifecycle", () => {
+  it("keeps the tasks of a node that returns before they are replaced", async () => {
     await using swarm = await withNodes(["n1"]);
     swarm.addService("web", { Mode: replicas(3) });
     await swarm.run(1_000);
     const before = swarm.nodes.get("n1")?.running;
     const node = swarm.nodes.get("n1");
     if (node !== undefined) node.connected = false;
-    swarm.sight("n1", "failed");
+    swarm.setMemberStatus("n1", "failed");
     await swarm.run(30_000);
     assert.equal(swarm.view.nodes.get("n1")?.status.state, "down");
     if (node !== undefined) node.connected = true;
-    swarm.sight("n1", "alive");
+    swarm.setMemberStatus("n1", "alive");
     await swarm.run(2_000);
     assert.deepEqual(node?.running, before);
     assert.equal(swarm.tasks("web").length, 3);
   });
 
-  it("that is lost with hundreds of tasks has them replaced, and then stopped", async () => {
+  it("replaces and then stops hundreds of tasks when their nodes are lost", async () => {
     const names = Array.from({ length: 12 }, (_, at) => `n${at}`);
     await using swarm = await withNodes(names);
     swarm.addService("web", { Mode: replicas(720) });
@@ -42,7 +42,7 @@ describe("a node", () => {
     const lost = names.slice(0, 5);
     for (const name of lost) {
       Object.assign(swarm.nodes.get(name) ?? {}, { connected: false });
-      swarm.sight(name, "failed");
+      swarm.setMemberStatus(name, "failed");
     }
     await swarm.run(15_000);
     const wanted = swarm.tasks("web").filter(({ desiredState }) => desiredState === "running");
@@ -50,7 +50,7 @@ describe("a node", () => {
     assert.ok(wanted.every(({ nodeId, status }) => !lost.includes(nodeId) && status.state === "running"));
   });
 
-  it("whose agent the leader does not hear gets new tasks only when they fit nowhere else", async () => {
+  it("schedules onto an unresponsive node only when tasks fit nowhere else", async () => {
     await using swarm = await withNodes(["n1", "n2", "n3"]);
     swarm.silent.add("n1");
     swarm.addService("web", { Mode: replicas(4) });
@@ -69,24 +69,24 @@ describe("a node", () => {
     assert.deepEqual(swarm.running("there"), ["1@n1"]);
   });
 
-  it("that comes back after that stops what runs elsewhere by now", async () => {
+  it("stops replaced tasks when their node returns", async () => {
     await using swarm = await withNodes(["n1", "n2"]);
     swarm.addService("web", { Mode: replicas(2) });
     await swarm.run(1_000);
     const node = swarm.nodes.get("n1");
     if (node !== undefined) node.connected = false;
-    swarm.sight("n1", "failed");
+    swarm.setMemberStatus("n1", "failed");
     await swarm.run(1_000);
     assert.deepEqual(swarm.running("web"), ["1@n2", "2@n2"]);
     assert.equal(node?.running.length, 1);
     if (node !== undefined) node.connected = true;
-    swarm.sight("n1", "alive");
+    swarm.setMemberStatus("n1", "alive");
     await swarm.run(1_000);
     assert.deepEqual(node?.running, []);
     assert.deepEqual(swarm.running("web"), ["1@n2", "2@n2"]);
   });
 
-  it("that is drained loses its tasks to others, one that is paused keeps them", async () => {
+  it("moves tasks off a drained node and keeps them on a paused node", async () => {
     await using swarm = await withNodes(["n1", "n2"]);
     swarm.addService("web", { Mode: replicas(4) });
     await swarm.run(1_000);
@@ -101,34 +101,34 @@ describe("a node", () => {
     assert.equal(swarm.nodes.get("n1")?.running.length, 0);
   });
 
-  it("that is drained is emptied without a gap where the service is updated start-first", async () => {
+  it("drains a node without downtime for a start-first service", async () => {
     await using swarm = await withNodes(["n1", "n2"]);
     swarm.addService("web", { Mode: replicas(4), UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: "start-first" } });
     await swarm.run(1_000);
     swarm.setNode("n1", { Availability: "drain" });
-    let least = 4;
+    let minRunning = 4;
     await swarm.run(2_000, () => {
-      least = Math.min(least, swarm.running("web").length);
+      minRunning = Math.min(minRunning, swarm.running("web").length);
     });
-    assert.equal(least, 4);
+    assert.equal(minRunning, 4);
     assert.equal(swarm.nodes.get("n1")?.running.length, 0);
   });
 
-  it("that leaves is emptied without a gap where the service is updated start-first", async () => {
+  it("moves tasks off a leaving node without downtime for a start-first service", async () => {
     await using swarm = new FakeSwarm();
     for (const name of ["n1", "n2"]) swarm.addNode(name);
     swarm.addService("web", { Mode: { Replicated: { Replicas: 4 } }, UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: "start-first" } });
     await swarm.run(2_000);
     await new Reports(swarm.context).take({ nodeId: "n1", leaving: true, statuses: [] });
-    let least = 4;
+    let minRunning = 4;
     await swarm.run(5_000, () => {
-      least = Math.min(least, swarm.running("web").length);
+      minRunning = Math.min(minRunning, swarm.running("web").length);
     });
-    assert.equal(least, 4);
+    assert.equal(minRunning, 4);
     assert.deepEqual(swarm.running("web"), ["1@n2", "2@n2", "3@n2", "4@n2"]);
   });
 
-  it("keeps its tasks when it was silent while nothing could be written", async () => {
+  it("keeps the tasks of nodes that were unreachable while there was no quorum", async () => {
     let quorum = true;
     const tamper = (changes: readonly SwarmChange[]): readonly SwarmChange[] => {
       if (!quorum) throw new KvorumError("unavailable", "there is no quorum");
@@ -140,10 +140,10 @@ describe("a node", () => {
     await swarm.run(2_000);
     const before = swarm.tasks("web").map(({ id }) => id);
     quorum = false;
-    for (const name of ["n2", "n3"]) swarm.sight(name, "failed");
+    for (const name of ["n2", "n3"]) swarm.setMemberStatus(name, "failed");
     await swarm.run(60_000);
     assert.equal(swarm.running("web").length, 6);
-    for (const name of ["n2", "n3"]) swarm.sight(name, "alive");
+    for (const name of ["n2", "n3"]) swarm.setMemberStatus(name, "alive");
     quorum = true;
     await swarm.run(10_000);
     assert.deepEqual(
@@ -152,7 +152,7 @@ describe("a node", () => {
     );
   });
 
-  it("that is drained is emptied even when there is no other", async () => {
+  it("stops the tasks of a drained node even if no other node is available", async () => {
     await using swarm = await withNodes(["n1"]);
     swarm.addService("web");
     await swarm.run(1_000);
@@ -173,22 +173,22 @@ describe("a node", () => {
     assert.deepEqual(swarm.running("web"), ["1@n1"]);
   });
 
-  it("that left is down until somebody removes it, and its tasks are elsewhere", async () => {
+  it("marks a node that left as down and reschedules its tasks", async () => {
     await using swarm = await withNodes(["n1", "n2"]);
     swarm.addService("web", { Mode: replicas(2) });
     await swarm.run(1_000);
     await new Reports(swarm.context).take({ nodeId: "n1", leaving: true, statuses: [] });
-    swarm.sight("n1", "leaving");
+    swarm.setMemberStatus("n1", "leaving");
     await swarm.run(600);
     assert.deepEqual(swarm.running("web"), ["1@n2", "2@n2"]);
     swarm.nodes.get("n1")?.die();
-    swarm.sight("n1", "left");
+    swarm.setMemberStatus("n1", "left");
     await swarm.run(500);
     assert.deepEqual(swarm.view.nodes.get("n1")?.status, { ...swarm.view.nodes.get("n1")?.status, state: "down", message: "the node has left the cluster" });
     assert.deepEqual(swarm.running("web"), ["1@n2", "2@n2"]);
   });
 
-  it("that announces its leave is emptied first, and is a node like any other when it is started anew instead", async () => {
+  it("drains a node that announces its leave, and marks it ready if it restarts instead", async () => {
     await using swarm = await withNodes(["n1", "n2"]);
     swarm.addCluster();
     swarm.addService("web", { Mode: replicas(2) });
@@ -204,7 +204,7 @@ describe("a node", () => {
     assert.equal(swarm.view.nodes.get("n1")?.status.state, "ready");
   });
 
-  it("is ready in the moment in which the cluster can say what it is", async () => {
+  it("marks a node ready as soon as it reports its description", async () => {
     await using swarm = await withNodes(["n1"]);
     const node = swarm.view.nodes.get("n1") ?? assert.fail();
     const { description } = node;
@@ -217,7 +217,7 @@ describe("a node", () => {
     assert.equal(swarm.view.nodes.get("n1")?.status.state, "ready");
   });
 
-  it("that is at work is not replaced by an agent that claims its id", async () => {
+  it("rejects an agent that claims the ID of a running node", async () => {
     await using swarm = await withNodes(["n1"]);
     swarm.addCluster();
     const address = swarm.view.nodes.get("n1")?.status.address ?? "";
@@ -229,7 +229,7 @@ describe("a node", () => {
     assert.equal(swarm.view.nodes.get("n1")?.agentName, "n1");
   });
 
-  it("that no longer meets a constraint loses the task", async () => {
+  it("moves a task when its node no longer meets a constraint", async () => {
     await using swarm = await withNodes(["n1", "n2"]);
     for (const name of ["n1", "n2"]) swarm.setNode(name, { Labels: { disk: "ssd" } });
     swarm.addService("web", { TaskTemplate: { ForceUpdate: 0, Placement: { Constraints: ["node.labels.disk==ssd"] } } });
@@ -241,7 +241,7 @@ describe("a node", () => {
     assert.deepEqual(swarm.running("web"), [name === "n1" ? "1@n2" : "1@n1"]);
   });
 
-  it("whose resources shrink gives up the newest of the tasks that it has no room for, unless it is paused", async () => {
+  it("evicts the newest tasks when a node's resources shrink, unless it is paused", async () => {
     await using swarm = await withNodes(["n1", "n2"]);
     const reserved = (NanoCPUs: number): Partial<ServiceSpec> => ({ TaskTemplate: { ForceUpdate: 0, Resources: { Reservations: { NanoCPUs } } } });
     swarm.setNode("n2", { Availability: "pause" });
@@ -267,10 +267,10 @@ describe("a node", () => {
     );
     const moved = swarm.tasks("c").find(({ nodeId }) => nodeId === "n1");
     assert(moved !== undefined);
-    assert.match(sentenceOf(moved, swarm.view.nodes.get("n1"), 2), /^Stopped on n1; its node has become too small, /);
+    assert.match(describeTask(moved, swarm.view.nodes.get("n1"), 2), /^Stopped on n1; its node has become too small, /);
   });
 
-  it("gets the task of a global service as soon as it joins, and gives it up when it is drained", async () => {
+  it("starts a global task when a node joins and stops it when the node is drained", async () => {
     await using swarm = await withNodes(["n1", "n2"]);
     swarm.addService("all", { Mode: { Global: {} } });
     await swarm.run(1_000);

@@ -4,7 +4,7 @@ import { Scope } from "../../../src/lib/util/scope.ts";
 import { createOrchestrator } from "../../../src/orchestrator/orchestrator.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
-it("A leader takes reports of nodes once it has applied what was written before, and no longer than it leads", async () => {
+it("accepts node reports only after catching up and while still the leader", async () => {
   await using swarm = new FakeSwarm();
   swarm.addCluster();
   swarm.addNode("n1");
@@ -18,7 +18,7 @@ it("A leader takes reports of nodes once it has applied what was written before,
   await assert.rejects(orchestrator.report(report), { code: "not-leader" });
 });
 
-it("A request that comes before the cluster has its first networks is asked again, not refused", async () => {
+it("returns a retryable error for requests that arrive before the cluster is bootstrapped", async () => {
   await using swarm = new FakeSwarm();
   const orchestrator = createOrchestrator(swarm.context);
   await using term = new Scope();

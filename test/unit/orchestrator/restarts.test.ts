@@ -9,8 +9,8 @@ function restarting(policy: TaskSpec["RestartPolicy"], more: Partial<ServiceSpec
   return { TaskTemplate: { ForceUpdate: 0, ...(policy === undefined ? {} : { RestartPolicy: policy }) }, ...more };
 }
 
-/** One node where every task ends so long after its start. */
-async function ending(how: "complete" | "failed", policy: TaskSpec["RestartPolicy"], { afterMs = 100, limit = 100 } = {}): Promise<FakeSwarm> {
+/** Creates a one-node swarm in which every task exits `afterMs` after it starts. */
+async function createExitingSwarm(how: "complete" | "failed", policy: TaskSpec["RestartPolicy"], { afterMs = 100, limit = 100 } = {}): Promise<FakeSwarm> {
   const swarm = new FakeSwarm({ behaviour: { ends: (_task, ranMs) => (ranMs >= afterMs ? how : undefined) } });
   swarm.addCluster({ TaskHistoryRetentionLimit: limit });
   swarm.addNode("n1");
@@ -18,12 +18,12 @@ async function ending(how: "complete" | "failed", policy: TaskSpec["RestartPolic
   return swarm;
 }
 
-describe("a task that has ended", () => {
-  it("is followed by another as its condition says", async () => {
+describe("task restarts", () => {
+  it("restarts a task according to its restart condition", async () => {
     const counts: Record<string, boolean> = {};
     for (const Condition of ["none", "on-failure", "any"] as const) {
       for (const how of ["complete", "failed"] as const) {
-        await using swarm = await ending(how, { Condition, Delay: SECOND });
+        await using swarm = await createExitingSwarm(how, { Condition, Delay: SECOND });
         await swarm.run(5_000);
         counts[`${Condition} ${how}`] = swarm.tasks("web").length > 1;
       }
@@ -32,8 +32,8 @@ describe("a task that has ended", () => {
     assert.deepEqual(counts, { ...follows, "any complete": true, "any failed": true });
   });
 
-  it("is followed so often as its policy allows, and not sooner than after its delay", async () => {
-    await using swarm = await ending("failed", { MaxAttempts: 3, Delay: 2 * SECOND });
+  it("respects MaxAttempts and the restart delay", async () => {
+    await using swarm = await createExitingSwarm("failed", { MaxAttempts: 3, Delay: 2 * SECOND });
     await swarm.run(30_000);
     const tasks = [...swarm.tasks("web")].sort((a, b) => a.createIndex - b.createIndex);
     assert.equal(tasks.length, 4);
@@ -41,15 +41,15 @@ describe("a task that has ended", () => {
       const pauseMs = (task.status.startedAt ?? 0) - (tasks[at]?.status.at ?? 0);
       assert.ok(pauseMs >= 2_000 && pauseMs < 2_600, `${pauseMs} ms`);
     });
-    // A changed specification begins anew.
+    // Changing the spec resets the attempt count.
     swarm.setImage("web", "web:2");
     await swarm.run(30_000);
     assert.equal(swarm.tasks("web").filter(({ spec }) => spec.ContainerSpec?.Image === "web:2").length, 4);
   });
 
-  it("is followed again and again where only attempts within a window count", async () => {
+  it("counts only the attempts within the restart window", async () => {
     const tasksWithin = async (seconds: number): Promise<number> => {
-      await using swarm = await ending("failed", { MaxAttempts: 2, Window: seconds * SECOND, Delay: SECOND });
+      await using swarm = await createExitingSwarm("failed", { MaxAttempts: 2, Window: seconds * SECOND, Delay: SECOND });
       const seen = new Set<string>();
       await swarm.run(20_000, () => {
         for (const { id } of swarm.tasks("web")) seen.add(id);
@@ -60,11 +60,11 @@ describe("a task that has ended", () => {
     assert.ok((await tasksWithin(1)) > 10);
   });
 
-  it("is followed at once when it had worked or is the first to fail, and after longer and longer pauses when none of them works", async () => {
-    await using worked = await ending("failed", undefined, { afterMs: 6_000 });
+  it("restarts immediately after a stable run or first failure, then backs off", async () => {
+    await using worked = await createExitingSwarm("failed", undefined, { afterMs: 6_000 });
     await worked.run(6_900);
     assert.equal(worked.running("web").length, 1);
-    await using broken = await ending("failed", undefined);
+    await using broken = await createExitingSwarm("failed", undefined);
     await broken.run(10 * 60_000);
     const starts = broken.tasks("web").flatMap(({ status }) => (status.startedAt === undefined ? [] : [status.startedAt]));
     starts.sort((a, b) => a - b);
@@ -73,37 +73,37 @@ describe("a task that has ended", () => {
   });
 });
 
-describe("the history of a slot", () => {
-  async function kept(limit: number, policy: NonNullable<TaskSpec["RestartPolicy"]>): Promise<number> {
-    await using swarm = await ending("failed", { Delay: SECOND / 10, ...policy }, { limit });
+describe("task history", () => {
+  async function countRetained(limit: number, policy: NonNullable<TaskSpec["RestartPolicy"]>): Promise<number> {
+    await using swarm = await createExitingSwarm("failed", { Delay: SECOND / 10, ...policy }, { limit });
     await swarm.run(10_000);
     return swarm.tasks("web").length;
   }
 
-  it("has as many tasks as the cluster says, or all attempts where these are counted", async () => {
-    assert.equal(await kept(3, {}), 3);
-    assert.equal(await kept(0, {}), 1);
-    assert.ok((await kept(-1, {})) > 10);
-    assert.equal(await kept(2, { MaxAttempts: 6 }), 7);
+  it("retains tasks up to the cluster's limit, or all attempts if MaxAttempts is set", async () => {
+    assert.equal(await countRetained(3, {}), 3);
+    assert.equal(await countRetained(0, {}), 1);
+    assert.ok((await countRetained(-1, {})) > 10);
+    assert.equal(await countRetained(2, { MaxAttempts: 6 }), 7);
   });
 });
 
-describe("the tasks of lost nodes", () => {
-  it("are replaced some at a time when there are very many, so that the nodes that are left can bear it", async () => {
+describe("failover of lost nodes", () => {
+  it("limits concurrent replacements to protect the remaining nodes", async () => {
     await using swarm = new FakeSwarm({ behaviour: { startMs: 1_000 } });
     for (const name of ["n1", "n2", "n3", "n4"]) swarm.addNode(name);
     for (const name of ["a", "b"]) swarm.addService(name, { Mode: { Replicated: { Replicas: 100 } } });
     await swarm.run(2_500);
     for (const name of ["n2", "n3", "n4"]) {
       swarm.nodes.get(name)?.die();
-      swarm.sight(name, "failed");
+      swarm.setMemberStatus(name, "failed");
     }
-    let most = 0;
+    let peak = 0;
     await swarm.run(15_000, () => {
       const starting = swarm.view.tasksOfNode("n1").filter(({ desiredState, status }) => desiredState === "running" && status.state !== "running");
-      most = Math.max(most, starting.length);
+      peak = Math.max(peak, starting.length);
     });
-    assert.ok(most > 0 && most <= 20, `${most} at once`);
+    assert.ok(peak > 0 && peak <= 20, `${peak} at once`);
     assert.deepEqual([swarm.running("a").length, swarm.running("b").length], [100, 100]);
   });
 });

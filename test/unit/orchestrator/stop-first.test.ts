@@ -7,7 +7,7 @@ import { FakeSwarm } from "./support/fake-swarm.ts";
 const ONE: ServiceMode = { Replicated: { Replicas: 1 } };
 
 /** Returns the largest number of containers that any slot of `app` has now. */
-function mostPerSlot(swarm: FakeSwarm): number {
+function maxContainersPerSlot(swarm: FakeSwarm): number {
   const running = new Set([...swarm.nodes.values()].flatMap((node) => node.running));
   const slots = swarm.tasks("app").flatMap(({ id, slot, nodeId }) => (running.has(id) ? [slot || nodeId] : []));
   return Math.max(0, ...slots.map((slot) => slots.filter((other) => other === slot).length));
@@ -63,7 +63,7 @@ describe("a stop-first slot", () => {
       await swarm.run(500);
       const before = new Set(swarm.tasks("app").map(({ id }) => id));
       await replace(swarm);
-      await swarm.run(7_000, () => assert(mostPerSlot(swarm) <= 1));
+      await swarm.run(7_000, () => assert(maxContainersPerSlot(swarm) <= 1));
       assert(swarm.tasks("app").some(({ id, status }) => !before.has(id) && status.state === "running"));
     });
   }
@@ -75,7 +75,7 @@ describe("a stop-first slot", () => {
     swarm.addService("app", { TaskTemplate, Labels: { [UPDATE_DEADLINE_LABEL]: "30s" } });
     await swarm.run(500);
     swarm.setService("app", { TaskTemplate: { ...TaskTemplate, ForceUpdate: 1 } });
-    await swarm.run(95_000, () => assert(mostPerSlot(swarm) <= 1));
+    await swarm.run(95_000, () => assert(maxContainersPerSlot(swarm) <= 1));
     assert.equal(swarm.service("app").updateStatus?.state, "completed");
   });
 

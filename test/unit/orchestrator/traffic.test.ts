@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Table } from "../../../src/agent/network/proxy/table.ts";
 import type { TrafficChanges } from "../../../src/model/index.ts";
-import { maxTrafficHistory } from "../../../src/orchestrator/limits.ts";
+import { MAX_TRAFFIC_HISTORY } from "../../../src/orchestrator/limits.ts";
 import { TrafficDirectory } from "../../../src/orchestrator/traffic-directory.ts";
 import { TrafficHistory } from "../../../src/orchestrator/traffic-history.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const EndpointSpec = { Ports: [{ Protocol: "tcp", TargetPort: 80, PublishedPort: 8080, PublishMode: "ingress" }] } as const;
 
-async function published(): Promise<FakeSwarm> {
+async function createPublishedSwarm(): Promise<FakeSwarm> {
   const swarm = new FakeSwarm();
   swarm.addCluster();
   swarm.addNode("n1");
@@ -23,18 +23,18 @@ async function published(): Promise<FakeSwarm> {
 const slots = ({ services }: TrafficChanges): readonly string[] => services.flatMap(({ name, tasks }) => tasks.map((task) => `${name}@${task.nodeId}`)).sort();
 
 describe("TrafficDirectory", () => {
-  it("tells a node where tasks are, then only what has changed, and everything to one that knows another leader", async () => {
-    await using swarm = await published();
+  it("sends a full table, then deltas, and a full table for another leader's version", async () => {
+    await using swarm = await createPublishedSwarm();
     const directory = new TrafficDirectory(swarm.context);
     const first = await directory.changes({ nodeId: "n1", seen: "", busy: [], waitMs: 1_000 });
     assert.deepEqual([first.whole, slots(first)], [true, ["web@n1", "web@n2"]]);
 
-    const told: TrafficChanges[] = [];
+    const received: TrafficChanges[] = [];
     const waiting = directory.changes({ nodeId: "n1", seen: first.seen, busy: [], waitMs: 60_000 });
-    void waiting.then((changes) => told.push(changes));
+    void waiting.then((changes) => received.push(changes));
     swarm.setService("quiet", { Mode: { Replicated: { Replicas: 3 } } });
     await swarm.run(2_000);
-    assert.deepEqual(told, [], "nothing that concerns traffic has changed");
+    assert.deepEqual(received, [], "nothing that concerns traffic has changed");
     swarm.setService("web", { Mode: { Replicated: { Replicas: 1 } } });
     await swarm.run(100);
     const next = await waiting;
@@ -47,7 +47,7 @@ describe("TrafficDirectory", () => {
   });
 
   it("sends the node addresses on request, and again only when they change", async () => {
-    await using swarm = await published();
+    await using swarm = await createPublishedSwarm();
     const request = { nodeId: "n1", busy: [], waitMs: 60_000 };
     const directory = new TrafficDirectory(swarm.context);
     assert.equal((await directory.changes({ ...request, seen: "" })).nodes, undefined);
@@ -64,10 +64,10 @@ describe("TrafficDirectory", () => {
     assert.equal((await waiting).nodes?.addresses?.length, (nodes?.addresses?.length ?? 0) + 1);
   });
 
-  it("tells an agent that understands it which tasks have changed, and an earlier one all tasks of their services", async () => {
-    await using swarm = await published();
+  it("sends per-task deltas to agents that support them and whole services to older agents", async () => {
+    await using swarm = await createPublishedSwarm();
     const directory = new TrafficDirectory(swarm.context);
-    const ask = (seen: string, partial?: boolean): Promise<TrafficChanges> => directory.changes({ nodeId: "n1", seen, busy: [], partial, waitMs: 0 });
+    const poll = (seen: string, partial?: boolean): Promise<TrafficChanges> => directory.changes({ nodeId: "n1", seen, busy: [], partial, waitMs: 0 });
     const table = new Table();
     const inOrder = (services: TrafficChanges["services"]): unknown =>
       services.map((service) => ({ ...service, tasks: service.tasks.toSorted((a, b) => (a.id < b.id ? -1 : 1)) })).toSorted((a, b) => (a.id < b.id ? -1 : 1));
@@ -83,34 +83,34 @@ describe("TrafficDirectory", () => {
     for (const step of steps) {
       step();
       await swarm.run(3_000);
-      const changes = await ask(seen, true);
+      const changes = await poll(seen, true);
       table.take(table.completed(changes));
       seen = changes.seen;
-      assert.deepEqual(inOrder(table.services), inOrder((await ask("")).services));
+      assert.deepEqual(inOrder(table.services), inOrder((await poll("")).services));
     }
 
     swarm.setService("web", { Mode: { Replicated: { Replicas: 5 } } });
     await swarm.run(3_000);
-    const [partly, fully] = [await ask(seen, true), await ask(seen)];
+    const [partly, fully] = [await poll(seen, true), await poll(seen)];
     assert.deepEqual([partly.services, partly.changed?.map(({ tasks, gone }) => [tasks.length, gone.length])], [[], [[1, 0]]]);
     assert.deepEqual([fully.services.map(({ tasks }) => tasks.length), fully.changed], [[5], undefined]);
   });
 
-  it("lets a task stop when all nodes have taken it out and nobody waits for its answer", async () => {
-    await using swarm = await published();
+  it("retires a task once all nodes have removed it and its requests have drained", async () => {
+    await using swarm = await createPublishedSwarm();
     const directory = new TrafficDirectory(swarm.context);
     const [task] = swarm.tasks("web");
     assert(task !== undefined);
     const { seen } = await directory.changes({ nodeId: "n1", seen: "", busy: [], waitMs: 0 });
-    const told = directory.changes({ nodeId: "n1", seen, busy: [], waitMs: 60_000 });
+    const received = directory.changes({ nodeId: "n1", seen, busy: [], waitMs: 60_000 });
 
     let out: boolean | undefined;
     const retired = directory.retire({ taskId: task.id, waitMs: 5_000 }).then((isOut) => (out = isOut));
-    const without = await told;
+    const without = await received;
     assert.deepEqual(without.services.flatMap(({ tasks }) => tasks.map(({ id }) => id)).includes(task.id), false);
     void directory.changes({ nodeId: "n1", seen: without.seen, busy: [task.id], waitMs: 60_000 }).catch(() => undefined);
     await swarm.run(500);
-    assert.equal(out, undefined, "it still answers");
+    assert.equal(out, undefined, "the task still has requests in flight");
     void directory.changes({ nodeId: "n1", seen: without.seen, busy: [], waitMs: 60_000 }).catch(() => undefined);
     await retired;
     assert.equal(out, true);
@@ -118,21 +118,21 @@ describe("TrafficDirectory", () => {
     const [, other] = swarm.tasks("web");
     const late = directory.retire({ taskId: other?.id ?? "", waitMs: 3_000 });
     await swarm.run(6_000);
-    assert.equal(await late, true, "a node that does not ask again is not waited for");
+    assert.equal(await late, true, "does not wait for a node that has stopped polling");
     directory.close();
   });
 });
 
 describe("TrafficHistory", () => {
-  it("gives what has changed since a version, and nothing for one that is too long ago", () => {
+  it("returns the changes since a version, or undefined if it is too old", () => {
     const history = new TrafficHistory();
-    assert.equal(history.close(), false);
+    assert.equal(history.commit(), false);
     history.add("web", "t1");
     history.add("mail", undefined);
-    assert.equal(history.close(), true);
+    assert.equal(history.commit(), true);
     const { version } = history;
     history.add("web", "t2");
-    history.close();
+    history.commit();
     assert.deepEqual([...(history.since(version) ?? [])], [["web", new Set(["t2"])]]);
     assert.deepEqual(
       history.since(1),
@@ -142,8 +142,8 @@ describe("TrafficHistory", () => {
       ]),
     );
 
-    for (let count = 0; count <= maxTrafficHistory; count++) history.add("web", `t${count}`);
-    history.close();
+    for (let count = 0; count <= MAX_TRAFFIC_HISTORY; count++) history.add("web", `t${count}`);
+    history.commit();
     assert.equal(history.since(version), undefined);
     assert.deepEqual([...(history.since(history.version) ?? ["unknown"])], []);
   });

@@ -5,9 +5,9 @@ import { CANARY_LABEL, promoteService, UPDATE_DEADLINE_LABEL } from "../../../sr
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const SECOND = 1e9;
-const imageOf = ({ spec }: TaskRow): string => spec.ContainerSpec?.Image ?? "";
+const getImage = ({ spec }: TaskRow): string => spec.ContainerSpec?.Image ?? "";
 /** Images named `broken…` fail as soon as they run. */
-const breaks = { ends: (task: TaskRow) => (imageOf(task).startsWith("broken") ? "failed" : undefined) } as const;
+const breaks = { ends: (task: TaskRow) => (getImage(task).startsWith("broken") ? "failed" : undefined) } as const;
 
 function web(replicas: number, update: Partial<ServiceSpec["UpdateConfig"]> = {}, more: Partial<ServiceSpec> = {}): Partial<ServiceSpec> {
   const config = { Parallelism: 1, MaxFailureRatio: 0, Order: "stop-first", Monitor: SECOND, ...update } as const;
@@ -15,7 +15,7 @@ function web(replicas: number, update: Partial<ServiceSpec["UpdateConfig"]> = {}
   return { Mode: { Replicated: { Replicas: replicas } }, TaskTemplate: template, UpdateConfig: config, RollbackConfig: config, ...more };
 }
 
-async function started(spec: Partial<ServiceSpec>, behaviour: ConstructorParameters<typeof FakeSwarm>[0] = {}): Promise<FakeSwarm> {
+async function startSwarm(spec: Partial<ServiceSpec>, behaviour: ConstructorParameters<typeof FakeSwarm>[0] = {}): Promise<FakeSwarm> {
   const swarm = new FakeSwarm(behaviour);
   for (const name of ["n1", "n2", "n3"]) swarm.addNode(name);
   swarm.addService("web", spec);
@@ -23,22 +23,22 @@ async function started(spec: Partial<ServiceSpec>, behaviour: ConstructorParamet
   return swarm;
 }
 
-describe("an update", () => {
-  it("replaces one task after the other, and never has fewer than all but one running", async () => {
-    await using swarm = await started(web(4));
+describe("rolling updates", () => {
+  it("replaces tasks one at a time, with at most one unavailable", async () => {
+    await using swarm = await startSwarm(web(4));
     swarm.setImage("web", "web:2");
-    let least = 4;
+    let minRunning = 4;
     await swarm.run(4_000, () => {
-      least = Math.min(least, swarm.images("web").length);
+      minRunning = Math.min(minRunning, swarm.images("web").length);
     });
-    assert.equal(least, 3);
+    assert.equal(minRunning, 3);
     assert.deepEqual(swarm.images("web"), ["web:2", "web:2", "web:2", "web:2"]);
     assert.equal(swarm.service("web").updateStatus?.state, "completed");
     assert.equal(swarm.service("web").updateStatus?.message, "update completed");
   });
 
-  it("starts new tasks first where it is asked to, and has no more than its parallelism beyond the replicas", async () => {
-    await using swarm = await started(web(4, { Order: "start-first", Parallelism: 2 }));
+  it("starts new tasks first under start-first, exceeding the replicas by at most the parallelism", async () => {
+    await using swarm = await startSwarm(web(4, { Order: "start-first", Parallelism: 2 }));
     swarm.setImage("web", "web:2");
     const seen = new Set<number>();
     await swarm.run(3_000, () => seen.add(swarm.images("web").length));
@@ -46,8 +46,8 @@ describe("an update", () => {
     assert.deepEqual(swarm.images("web"), ["web:2", "web:2", "web:2", "web:2"]);
   });
 
-  it("waits between tasks as long as the service says", async () => {
-    await using swarm = await started(web(3, { Delay: 5 * SECOND }));
+  it("waits for the update delay between tasks", async () => {
+    await using swarm = await startSwarm(web(3, { Delay: 5 * SECOND }));
     swarm.setImage("web", "web:2");
     await swarm.run(4_000);
     assert.deepEqual(swarm.images("web"), ["web:1", "web:1", "web:2"]);
@@ -55,8 +55,8 @@ describe("an update", () => {
     assert.deepEqual(swarm.images("web"), ["web:1", "web:2", "web:2"]);
   });
 
-  it("stops when a new task fails, and leaves the others alone", async () => {
-    await using swarm = await started(web(3), { behaviour: breaks });
+  it("pauses when a new task fails and leaves the other tasks running", async () => {
+    await using swarm = await startSwarm(web(3), { behaviour: breaks });
     swarm.setImage("web", "broken:2");
     await swarm.run(20_000);
     const { updateStatus } = swarm.service("web");
@@ -65,8 +65,8 @@ describe("an update", () => {
     assert.deepEqual(swarm.images("web"), ["web:1", "web:1"]);
   });
 
-  it("turns back by itself where it is asked to", async () => {
-    await using swarm = await started(web(3, { FailureAction: "rollback" }), { behaviour: breaks });
+  it("rolls back automatically when the failure action is rollback", async () => {
+    await using swarm = await startSwarm(web(3, { FailureAction: "rollback" }), { behaviour: breaks });
     swarm.setImage("web", "broken:2");
     await swarm.run(20_000);
     assert.equal(swarm.service("web").updateStatus?.state, "rollback_completed");
@@ -80,20 +80,20 @@ describe("an update", () => {
     );
   });
 
-  it("stops no task for one that cannot be prepared", async () => {
-    await using swarm = await started(web(3), { behaviour: { prepares: (task) => !imageOf(task).startsWith("missing") } });
+  it("keeps the old task running if the new one cannot be prepared", async () => {
+    await using swarm = await startSwarm(web(3), { behaviour: { prepares: (task) => !getImage(task).startsWith("missing") } });
     swarm.setImage("web", "missing:2");
-    let least = 3;
+    let minRunning = 3;
     await swarm.run(20_000, () => {
-      least = Math.min(least, swarm.images("web").length);
+      minRunning = Math.min(minRunning, swarm.images("web").length);
     });
-    assert.equal(least, 3);
+    assert.equal(minRunning, 3);
     assert.equal(swarm.service("web").updateStatus?.state, "paused");
   });
 
-  it("gives up on a task that does not come up in time", async () => {
-    const behaviour = { startMs: 300, ends: () => undefined, starts: (task: TaskRow) => imageOf(task) !== "stuck:2" };
-    await using swarm = await started(web(2, { Order: "start-first" }, { Labels: { [UPDATE_DEADLINE_LABEL]: "30s" } }), { behaviour });
+  it("pauses when a task misses the update deadline", async () => {
+    const behaviour = { startMs: 300, ends: () => undefined, starts: (task: TaskRow) => getImage(task) !== "stuck:2" };
+    await using swarm = await startSwarm(web(2, { Order: "start-first" }, { Labels: { [UPDATE_DEADLINE_LABEL]: "30s" } }), { behaviour });
     swarm.setImage("web", "stuck:2");
     await swarm.run(29_000);
     assert.equal(swarm.service("web").updateStatus?.state, "updating");
@@ -102,8 +102,8 @@ describe("an update", () => {
     assert.deepEqual(swarm.images("web"), ["web:1", "web:1"]);
   });
 
-  it("waits after its canaries until it is promoted", async () => {
-    await using swarm = await started(web(4, {}, { Labels: { [CANARY_LABEL]: "1" } }));
+  it("pauses after the canaries until promoted", async () => {
+    await using swarm = await startSwarm(web(4, {}, { Labels: { [CANARY_LABEL]: "1" } }));
     swarm.setImage("web", "web:2");
     await swarm.run(10_000);
     assert.deepEqual(swarm.images("web"), ["web:1", "web:1", "web:1", "web:2"]);
@@ -114,8 +114,8 @@ describe("an update", () => {
     assert.equal(swarm.service("web").updateStatus?.state, "completed");
   });
 
-  it("goes on waiting after its canaries when the service is scaled", async () => {
-    await using swarm = await started(web(4, {}, { Labels: { [CANARY_LABEL]: "1" } }));
+  it("stays paused after the canaries when the service is scaled", async () => {
+    await using swarm = await startSwarm(web(4, {}, { Labels: { [CANARY_LABEL]: "1" } }));
     swarm.setImage("web", "web:2");
     await swarm.run(10_000);
     const waiting = swarm.service("web").updateStatus;
@@ -128,8 +128,8 @@ describe("an update", () => {
     assert.deepEqual(swarm.images("web"), ["web:2", "web:2", "web:2"]);
   });
 
-  it("turns back to the version before also when the service was scaled meanwhile", async () => {
-    await using swarm = await started(web(2, { FailureAction: "rollback" }), { behaviour: breaks });
+  it("rolls back to the previous version even if the service was scaled meanwhile", async () => {
+    await using swarm = await startSwarm(web(2, { FailureAction: "rollback" }), { behaviour: breaks });
     swarm.setImage("web", "broken:2");
     await swarm.run(300);
     swarm.setService("web", { Mode: { Replicated: { Replicas: 3 } } });
@@ -137,8 +137,8 @@ describe("an update", () => {
     assert.deepEqual(swarm.images("web"), ["web:1", "web:1", "web:1"]);
   });
 
-  it("is gone back from by hand: scaling is undone, and a version comes back with as many replicas as now", async () => {
-    await using swarm = await started(web(2));
+  it("undoes scaling on manual rollback, but keeps the replica count for a numbered version", async () => {
+    await using swarm = await startSwarm(web(2));
     swarm.setImage("web", "web:2");
     await swarm.run(4_000);
     swarm.setImage("web", "web:3");
@@ -159,8 +159,8 @@ describe("an update", () => {
     assert.deepEqual(swarm.images("web"), ["web:1", "web:1", "web:1"]);
   });
 
-  it("goes on under a new leader where the old one was", async () => {
-    await using swarm = await started(web(6));
+  it("resumes after a leader change", async () => {
+    await using swarm = await startSwarm(web(6));
     swarm.setImage("web", "web:2");
     for (let leaders = 0; leaders < 20; leaders++) {
       await swarm.run(150);
@@ -171,8 +171,8 @@ describe("an update", () => {
     assert.equal(swarm.tasks("web").length, 12);
   });
 
-  it("touches no task when only labels, replicas or the way of updating change", async () => {
-    await using swarm = await started(web(2));
+  it("keeps all tasks when only labels or the update config change", async () => {
+    await using swarm = await startSwarm(web(2));
     const before = swarm.tasks("web").map(({ id }) => id);
     swarm.setService("web", { Labels: { a: "b" }, UpdateConfig: { Parallelism: 2, MaxFailureRatio: 0, Order: "start-first" } });
     await swarm.run(1_000);

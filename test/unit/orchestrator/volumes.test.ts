@@ -27,7 +27,7 @@ async function startDatabase(spec: Partial<ServiceSpec> = {}, options: FakeSwarm
 
 function setReachable(swarm: ApiSwarm, name: string, reachable: boolean): void {
   Object.assign(swarm.nodes.get(name) ?? {}, { connected: reachable });
-  swarm.sight(name, reachable ? "alive" : "failed");
+  swarm.setMemberStatus(name, reachable ? "alive" : "failed");
 }
 
 function scale(swarm: ApiSwarm, replicas: number): void {
@@ -40,7 +40,7 @@ function forgetBindings(swarm: ApiSwarm): void {
 }
 
 async function remedies(swarm: ApiSwarm, name: string): Promise<string> {
-  const { tasks } = (await swarm.got(`GET /swarm/why?name=${name}`)) as unknown as Explanation;
+  const { tasks } = (await swarm.requestOk(`GET /swarm/why?name=${name}`)) as unknown as Explanation;
   return tasks.flatMap((task) => task.remedies).join("\n");
 }
 
@@ -68,7 +68,7 @@ const DISTURBANCES: Readonly<Record<string, (swarm: ApiSwarm) => Promise<void> |
     await swarm.run(2_000);
     swarm.setNode("n1", { Availability: "active" });
   },
-  rebalancing: async (swarm) => void (await swarm.got("POST /swarm/rebalance")),
+  rebalancing: async (swarm) => void (await swarm.requestOk("POST /swarm/rebalance")),
   "scaling to zero and back": async (swarm) => {
     scale(swarm, 0);
     await swarm.run(1_000);
@@ -145,7 +145,7 @@ describe("a slot with a named local volume", () => {
   it("waits after its node is removed, and returns when the same agent joins again", async () => {
     await using swarm = await startDatabase();
     swarm.nodes.get("n1")?.die();
-    await swarm.got("DELETE /nodes/n1?force=1");
+    await swarm.requestOk("DELETE /nodes/n1?force=1");
     await swarm.run(1_000);
     assert.match(swarm.tasks("db").find(isWanted)?.status.error ?? "", /volume data is on node n1, which was removed/);
     swarm.addNode("n4", { agentId: "n1" });
@@ -159,10 +159,10 @@ describe("a slot with a named local volume", () => {
     swarm.addService("db", { TaskTemplate: template("db:1") });
     await swarm.run(200);
     swarm.addNode("n2");
-    swarm.sight("n1", "failed");
+    swarm.setMemberStatus("n1", "failed");
     await swarm.run(15_000);
     assert.deepEqual(swarm.running("db"), []);
-    await swarm.got("POST /services/db/release");
+    await swarm.requestOk("POST /services/db/release");
     await swarm.run(1_000);
     assert.deepEqual(swarm.running("db"), ["1@n2"]);
   });
@@ -211,7 +211,7 @@ describe("failover of a slot with a mount", () => {
     it(`${moves ? "happens" : "does not happen"} for ${name}`, async () => {
       await using swarm = await startDatabase({ TaskTemplate: template("db:1", {}, mount), Labels: label === undefined ? {} : { [VOLUMES_LABEL]: label } });
       swarm.nodes.get("n1")?.die();
-      swarm.sight("n1", "failed");
+      swarm.setMemberStatus("n1", "failed");
       await swarm.run(1_500);
       assert.equal(swarm.running("db").length, moves ? 1 : 0);
     });
@@ -220,9 +220,9 @@ describe("failover of a slot with a mount", () => {
 
 describe("a service that is removed and created again", () => {
   async function recreate(swarm: ApiSwarm, TaskTemplate: TaskSpec): Promise<{ readonly running: string; readonly warnings: string }> {
-    await swarm.got("DELETE /services/db");
+    await swarm.requestOk("DELETE /services/db");
     await swarm.run(500);
-    const { ID, Warnings } = await swarm.got("POST /services/create", { Name: "db", TaskTemplate });
+    const { ID, Warnings } = await swarm.requestOk("POST /services/create", { Name: "db", TaskTemplate });
     await swarm.run(1_000);
     return { running: swarm.running(String(ID)).join(), warnings: String(Warnings ?? "") };
   }
@@ -250,7 +250,7 @@ describe("releasing a slot", () => {
     await using swarm = await startDatabase();
     setReachable(swarm, "n1", false);
     await swarm.run(1_000);
-    assert.deepEqual(await swarm.got("POST /services/db/release"), { released: [{ slot: "db.1", from: "n1", to: "" }] });
+    assert.deepEqual(await swarm.requestOk("POST /services/db/release"), { released: [{ slot: "db.1", from: "n1", to: "" }] });
     await swarm.run(1_000);
     const moved = swarm.running("db");
     assert.match(moved.join(), /^1@n[23]$/);
@@ -264,7 +264,7 @@ describe("releasing a slot", () => {
     await using swarm = await startDatabase();
     scale(swarm, 0);
     await swarm.run(1_000);
-    await swarm.got("POST /services/db/release?slot=1&node=n3");
+    await swarm.requestOk("POST /services/db/release?slot=1&node=n3");
     scale(swarm, 1);
     await swarm.run(1_000);
     assert.deepEqual(swarm.running("db"), ["1@n3"]);
@@ -276,20 +276,20 @@ describe("releasing a slot", () => {
     await swarm.run(1_000);
     assert.deepEqual(swarm.running("db"), ["1@n1"]);
     assert.match(await remedies(swarm, "db.1"), /service release db\.1/);
-    await swarm.got("POST /services/db/release?slot=1");
+    await swarm.requestOk("POST /services/db/release?slot=1");
     await swarm.run(1_000);
     assert.deepEqual(swarm.running("db"), ["1@n2"]);
   });
 
-  it("is refused for healthy, unknown and unbound slots", async () => {
+  it("is rejected for healthy, unknown and unbound slots", async () => {
     await using swarm = await startDatabase();
     const before = withoutTimes(swarm.service("db"));
-    assert.match(await swarm.refusal("POST /services/db/release"), /^400 .*no slot of service db is waiting/);
-    assert.match(await swarm.refusal("POST /services/db/release?slot=1"), /^400 .*db\.1 is running/);
-    assert.match(await swarm.refusal("POST /services/db/release?slot=7"), /^404 .*slot db\.7 not found/);
-    assert.match(await swarm.refusal("POST /services/db/release?slot=x"), /^400 invalid slot/);
-    assert.match(await swarm.refusal("POST /services/db/release?node=nope"), /^404 /);
-    assert.match(await swarm.refusal("POST /services/ballast/release"), /^400 .*no slots that are bound/);
+    assert.match(await swarm.requestError("POST /services/db/release"), /^400 .*no slot of service db is waiting/);
+    assert.match(await swarm.requestError("POST /services/db/release?slot=1"), /^400 .*db\.1 is running/);
+    assert.match(await swarm.requestError("POST /services/db/release?slot=7"), /^404 .*slot db\.7 not found/);
+    assert.match(await swarm.requestError("POST /services/db/release?slot=x"), /^400 invalid slot/);
+    assert.match(await swarm.requestError("POST /services/db/release?node=nope"), /^404 /);
+    assert.match(await swarm.requestError("POST /services/ballast/release"), /^400 .*no slots that are bound/);
     assert.deepEqual(withoutTimes(swarm.service("db")), before);
   });
 });

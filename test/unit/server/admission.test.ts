@@ -2,17 +2,19 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
-import { admit, newcomers } from "../../../src/server/leader/admission.ts";
-import type { Member } from "../../../src/server/ports.ts";
+import { admitServer, findJoiningServers } from "../../../src/server/leader/admission.ts";
+import type { Member } from "../../../src/server/interfaces.ts";
 
-const memberOf = (name: string): Member => ({
+const createMember = (name: string): Member => ({
   ...{ id: asNodeId(`id of ${name}`), name, status: "alive", address: "10.0.0.2:8300", server: true, voter: true },
   ...{ failedForMs: 0, version: "", expect: 0, bootstrap: false },
 });
 
-/** The leader of a cluster that went on alone, with a member of before in its pool. */
-function alone(removedAgents: Readonly<Record<string, number>>) {
-  const [leader, other] = [memberOf("a"), memberOf("b")];
+/**
+ * Creates the leader of a single-server cluster whose gossip pool still contains a former server.
+ */
+function createLoneLeader(removedAgents: Readonly<Record<string, number>>) {
+  const [leader, other] = [createMember("a"), createMember("b")];
   const added: string[] = [];
   const warnings: string[] = [];
   const stats = { id: other.id, name: other.name, address: other.address, empty: false, servers: [leader.id, other.id] };
@@ -30,19 +32,19 @@ function alone(removedAgents: Readonly<Record<string, number>>) {
   return { context, other, added, warnings };
 }
 
-describe("a server in the pool that is not in raft's configuration", () => {
-  it("is taken in again when it was only away", async () => {
-    const { context, other, added } = alone({ "id of c": 1 });
-    assert.deepEqual(newcomers(context), [other]);
-    await admit(context, other, new Map());
+describe("a server in the gossip pool but not in the Raft configuration", () => {
+  it("is added again if it was only offline", async () => {
+    const { context, other, added } = createLoneLeader({ "id of c": 1 });
+    assert.deepEqual(findJoiningServers(context), [other]);
+    await admitServer(context, other, new Map());
     assert.deepEqual(added, ["add-learner id of b"]);
   });
 
-  it("stays out after node rm, and the log says so once", async () => {
-    const { context, other, added, warnings } = alone({ "id of b": 1 });
-    const told = new Map<string, string>();
-    for (let round = 0; round < 3; round++) await admit(context, other, told);
+  it("is rejected after node rm, with a single warning", async () => {
+    const { context, other, added, warnings } = createLoneLeader({ "id of b": 1 });
+    const loggedErrors = new Map<string, string>();
+    for (let round = 0; round < 3; round++) await admitServer(context, other, loggedErrors);
     assert.deepEqual(added, []);
-    assert.deepEqual(warnings, ["It was removed from the swarm: let it leave, then join with a token"]);
+    assert.deepEqual(warnings, ["The server was removed from the swarm. It must leave and then rejoin with a join token"]);
   });
 });

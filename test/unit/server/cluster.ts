@@ -9,8 +9,8 @@ import { until } from "../../support/until.ts";
 export const READ = { datacenter: "", token: "", consistency: "default", maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" } as const;
 export const WRITE = { datacenter: "", token: "" } as const;
 
-/** Everything that a server needs to be told; tests change what they are about. */
-export function configOf(number: number, changes: Partial<RuntimeConfig> = {}): RuntimeConfig {
+/** Returns a complete server configuration, with `changes` applied. */
+export function createServerConfig(number: number, changes: Partial<RuntimeConfig> = {}): RuntimeConfig {
   return {
     devMode: false,
     server: true,
@@ -185,11 +185,11 @@ export function configOf(number: number, changes: Partial<RuntimeConfig> = {}): 
   };
 }
 
-/** Servers of one process with real sockets and memory for a disk. */
+/** An in-process cluster with real sockets and in-memory storage. */
 export class TestCluster implements AsyncDisposable {
   readonly #scope = new Scope();
   readonly nodes: RunningNode[] = [];
-  /** What the servers warned of, a line each with the server's name first. */
+  /** Logged warnings, each prefixed with the server's name. */
   readonly warnings: string[] = [];
   readonly #orchestrator: NodeOptions["orchestrator"];
 
@@ -197,16 +197,16 @@ export class TestCluster implements AsyncDisposable {
     this.#orchestrator = orchestrator;
   }
 
-  /** As many servers as asked for, all voting. */
+  /** Starts a cluster of `count` voters. */
   static async start(count: number, changes: Partial<RuntimeConfig> = {}, more: Pick<NodeOptions, "orchestrator"> = {}): Promise<TestCluster> {
     const cluster = new TestCluster(more);
     const first = await cluster.add(1, { ...changes, bootstrap: true });
-    await until("the first leads", () => first.raft.status().role === "leader", 10_000, 5);
+    await until("the first server is the leader", () => first.raft.status().role === "leader", 10_000, 5);
     for (let number = 2; number <= count; number++) {
       const node = await cluster.add(number, changes);
       await first.backend.call("Operator.RaftAddPeer", { address: node.rpcAddress, options: WRITE });
     }
-    if (count > 1) await cluster.promoted(count);
+    if (count > 1) await cluster.waitForVoters(count);
     return cluster;
   }
 
@@ -217,9 +217,9 @@ export class TestCluster implements AsyncDisposable {
       if (debug || text.includes("[ERROR]")) process.stderr.write(`s${number} ${text}`);
     };
     const platform = realPlatform(this.#scope, { log: { level: debug ? "debug" : "warn", write } });
-    const config = configOf(number, changes);
+    const config = createServerConfig(number, changes);
     const { signals: _signals, ...world } = platform;
-    const node = await startNode({ config, platform: world, orchestrator: this.#orchestrator, openStorage: config.dataDir === "" ? memory : openDisk });
+    const node = await startNode({ config, platform: world, orchestrator: this.#orchestrator, openStorage: config.dataDir === "" ? openMemoryStorage : openDisk });
     this.nodes.push(node);
     this.#scope.use(node);
     return node;
@@ -235,15 +235,15 @@ export class TestCluster implements AsyncDisposable {
     return this.nodes.filter((node) => node.raft.status().role !== "leader");
   }
 
-  /** Stops a server; a leader hands over first. */
+  /** Stops a server. A leader transfers leadership first. */
   async stop(node: RunningNode): Promise<void> {
     this.nodes.splice(this.nodes.indexOf(node), 1);
     await node[Symbol.asyncDispose]();
   }
 
-  async promoted(voters: number): Promise<void> {
+  async waitForVoters(voters: number): Promise<void> {
     await until(
-      `${voters} servers vote`,
+      `the cluster has ${voters} voters`,
       () => this.nodes.every((node) => node.raft.status().configuration.servers.filter((server) => server.suffrage === "voter").length === voters),
       60_000,
       10,
@@ -255,7 +255,7 @@ export class TestCluster implements AsyncDisposable {
   }
 }
 
-async function memory({ wantedId }: { readonly wantedId: string }): Promise<OpenedStorage> {
+async function openMemoryStorage({ wantedId }: { readonly wantedId: string }): Promise<OpenedStorage> {
   const raft = openMemory();
   return { id: asNodeId(wantedId), raft, [Symbol.asyncDispose]: () => raft[Symbol.asyncDispose]() };
 }

@@ -5,51 +5,51 @@ import type { Deadlines } from "../../../src/cluster/rpc/index.ts";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
 import { BlockingQueries, type WaitBasis } from "../../../src/server/blocking.ts";
 import { onContactLost } from "../../../src/server/contact-lost.ts";
-import { contactLostMs } from "../../../src/server/limits.ts";
-import { LockTurns } from "../../../src/server/lock-turns.ts";
+import { LEADER_CONTACT_TIMEOUT_MS } from "../../../src/server/limits.ts";
+import { LockHandover } from "../../../src/server/lock-handover.ts";
 import { StateStore } from "../../../src/server/state/index.ts";
 import { HandClock } from "../../support/hand-clock.ts";
 
-function raftOf() {
-  let tell: (view: LeadershipView) => void = () => undefined;
-  const onLeadership = (listener: typeof tell): Disposable => {
-    tell = listener;
+function createFakeRaft() {
+  let notify: (view: LeadershipView) => void = () => undefined;
+  const onLeadership = (listener: typeof notify): Disposable => {
+    notify = listener;
     return { [Symbol.dispose]: () => undefined };
   };
-  const leader = (id: string): void => tell({ role: "follower", term: 1, leader: id === "" ? undefined : { id: asNodeId(id), address: "" } } as LeadershipView);
+  const leader = (id: string): void => notify({ role: "follower", term: 1, leader: id === "" ? undefined : { id: asNodeId(id), address: "" } } as LeadershipView);
   return { onLeadership, leader };
 }
 
-describe("A server that has lost its leader", () => {
-  it("says so when there is none for long, and not for an election", () => {
+describe("loss of leader contact", () => {
+  it("is reported after a long absence of a leader but not during a short election", () => {
     const clock = new HandClock();
-    const raft = raftOf();
+    const raft = createFakeRaft();
     let lost = 0;
     using _watch = onContactLost(raft, clock, () => lost++);
 
     raft.leader("");
-    clock.turn(contactLostMs - 1);
+    clock.turn(LEADER_CONTACT_TIMEOUT_MS - 1);
     raft.leader("00000000-0000-4000-8000-000000000001");
-    clock.turn(2 * contactLostMs);
+    clock.turn(2 * LEADER_CONTACT_TIMEOUT_MS);
     assert.equal(lost, 0);
 
     raft.leader("");
-    clock.turn(3 * contactLostMs);
+    clock.turn(3 * LEADER_CONTACT_TIMEOUT_MS);
     assert.equal(lost, 1);
 
     raft.leader("00000000-0000-4000-8000-000000000002");
     raft.leader("");
-    clock.turn(4 * contactLostMs);
+    clock.turn(4 * LEADER_CONTACT_TIMEOUT_MS);
     assert.equal(lost, 2);
   });
 
-  it("ends the waits that need it, and no others", async () => {
+  it("fails only the waits that depend on leader contact", async () => {
     const state = new StateStore({ pause: async () => undefined });
     const clock = new HandClock();
     const deadlines: Deadlines = { add: () => ({}), cancel: () => undefined } as never;
     const blocking = new BlockingQueries({
       deadlines,
-      locks: new LockTurns({ clock, deadlines }),
+      locks: new LockHandover({ clock, deadlines }),
       clock,
       random: { int: () => 0, bytes: () => new Uint8Array() },
       waiting: { set: () => undefined } as never,
@@ -66,7 +66,7 @@ describe("A server that has lost its leader", () => {
       );
     }
 
-    blocking.lost("contact");
+    blocking.failWaiters("contact");
 
     assert.deepEqual(ended, ["contact: not-leader"]);
     assert.equal(blocking.size, 2);

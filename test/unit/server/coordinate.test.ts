@@ -3,19 +3,19 @@ import { after, before, describe, it } from "node:test";
 import type { RunningNode } from "../../../src/daemon/roles/index.ts";
 import type { Coordinate } from "../../../src/lib/util/network-coordinate.ts";
 import { until } from "../../support/until.ts";
-import { configOf, READ, TestCluster, WRITE } from "./cluster.ts";
+import { createServerConfig, READ, TestCluster, WRITE } from "./cluster.ts";
 
 function at(first: number): Coordinate {
   return { vec: [first, 0, 0, 0, 0, 0, 0, 0], error: 1, adjustment: 0, height: 0.001 };
 }
 
-describe("Coordinates (Consul api-docs, coordinate; near of catalog and health)", () => {
+describe("network coordinates", () => {
   let cluster: TestCluster;
   let node: RunningNode;
-  const places = { a: 0, b: 9, c: 3 };
+  const positions = { a: 0, b: 9, c: 3 };
 
   before(async () => {
-    const { gossip } = configOf(1);
+    const { gossip } = createServerConfig(1);
     cluster = await TestCluster.start(1, { gossip: { ...gossip, coordinates: { ...gossip.coordinates, flushMs: 20 } } });
     node = cluster.leader;
     for (const name of ["a", "b", "c", "d"]) {
@@ -32,33 +32,33 @@ describe("Coordinates (Consul api-docs, coordinate; near of catalog and health)"
         options: WRITE,
       });
     }
-    for (const [name, place] of Object.entries(places)) await update(name, at(place));
-    await until("they are written", async () => (await known()).length >= 3, 60_000, 5);
+    for (const [name, position] of Object.entries(positions)) await update(name, at(position));
+    await until("the coordinates are written", async () => (await listCoordinates()).length >= 3, 60_000, 5);
   });
   after(() => cluster[Symbol.asyncDispose]());
 
   const update = async (name: string, coord: Coordinate) =>
     node.backend.call("Coordinate.Update", { update: { node: name, segment: "", coord }, options: WRITE });
-  const known = async () => (await node.backend.call("Coordinate.ListNodes", { options: READ })).value.filter(({ node: name }) => Object.hasOwn(places, name));
+  const listCoordinates = async () => (await node.backend.call("Coordinate.ListNodes", { options: READ })).value.filter(({ node: name }) => Object.hasOwn(positions, name));
 
-  it("are written some time later, those of strangers not at all", async () => {
+  it("writes updates in batches and ignores unknown nodes", async () => {
     await update("nobody", at(1));
     await update("a", at(7));
     await update("a", at(0));
-    await until("the last one counts", async () => (await node.backend.call("Coordinate.Node", { node: "a", options: READ })).value[0]?.coord.vec[0] === 0);
+    await until("the latest update is stored", async () => (await node.backend.call("Coordinate.Node", { node: "a", options: READ })).value[0]?.coord.vec[0] === 0);
     assert.deepEqual(
-      (await known()).map(({ node: name, coord }) => [name, coord.vec[0]]),
-      Object.entries(places),
+      (await listCoordinates()).map(({ node: name, coord }) => [name, coord.vec[0]]),
+      Object.entries(positions),
     );
     assert.deepEqual((await node.backend.call("Coordinate.Node", { node: "nobody", options: READ })).value, []);
   });
 
-  it("are refused when they have another number of dimensions, or parts that are no numbers", async () => {
+  it("rejects coordinates with the wrong dimensions or non-finite values", async () => {
     await assert.rejects(update("a", { ...at(0), vec: [1, 2] }), { code: "internal", message: "incompatible coordinate" });
     await assert.rejects(update("a", at(Number.NaN)), { code: "internal", message: "invalid coordinate" });
   });
 
-  it("sort lists by distance, what has none last", async () => {
+  it("sorts lists by distance, with nodes that lack a coordinate last", async () => {
     const list = { nodeMeta: {}, options: READ };
     const instances = { ...list, service: "web", connect: false, tags: [] };
     const names = {
@@ -73,7 +73,7 @@ describe("Coordinates (Consul api-docs, coordinate; near of catalog and health)"
       assert.equal(await near("a"), "acbd", what);
       assert.equal(await near("b"), "bcad", what);
       assert.equal(await near("B"), "bcad", what);
-      assert.equal(await near("d"), "abcd", `${what}: nothing is known of d`);
+      assert.equal(await near("d"), "abcd", `${what}: d has no coordinate`);
       assert.equal(await near(""), "abcd", what);
     }
   });

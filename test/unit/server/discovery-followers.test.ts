@@ -24,7 +24,7 @@ const SERVICE = {
   connect: undefined,
 };
 
-describe("Service discovery by way of a follower", () => {
+describe("service discovery through a follower", () => {
   let cluster: TestCluster;
   let follower: RunningNode;
 
@@ -36,7 +36,7 @@ describe("Service discovery by way of a follower", () => {
   });
   after(() => cluster[Symbol.asyncDispose]());
 
-  it("takes a check in a state that nobody knows, as Consul does", async () => {
+  it("accepts a check with an unknown status, as Consul does", async () => {
     const registration = { node: NODE, skipNodeUpdate: false, service: SERVICE, checks: [{ ...CHECK, checkId: "c", status: "fine" }] };
     await follower.backend.call("Catalog.Register", { registration, options: WRITE });
 
@@ -47,31 +47,31 @@ describe("Service discovery by way of a follower", () => {
     );
   });
 
-  it("passes the leader's word on a filter on", async () => {
+  it("returns the leader's error for an invalid filter", async () => {
     await assert.rejects(async () => follower.backend.call("Catalog.Nodes", { nodeMeta: {}, near: "", options: { ...READ, filter: "Nope == 1" } }), {
       code: "internal",
       message: 'rpc error making call: Failed to create boolean expression evaluator: Selector "Nope" is not valid',
     });
   });
 
-  it("executes queries, asking the leader or from what it has", async () => {
+  it("executes prepared queries in default and stale mode", async () => {
     await follower.backend.call("Query.Create", { query: query({ name: "q" }, {}), options: WRITE });
     const execute = async (consistency: "default" | "stale") =>
       follower.backend.call("Query.Execute", { idOrName: "q", connect: false, limit: 0, source: SOURCE, options: { ...READ, consistency } });
-    const there = () =>
+    const isReplicated = () =>
       execute("stale").then(
         () => true,
         () => false,
       );
-    await until("the follower has it", there, 60_000, 5);
+    await until("the query is replicated to the follower", isReplicated, 60_000, 5);
 
     for (const consistency of ["default", "stale"] as const) assert.equal((await execute(consistency))?.found.instances.length, 1);
   });
 
-  it("gives pages of all instances, and wakes for new ones", async () => {
-    const wish = { tags: [], nodeMeta: {}, onlyPassing: false, order: "service", descending: false, limit: 1, after: "" } as const;
-    const { value, meta } = await follower.backend.call("Health.Instances", { ...wish, options: READ });
-    const waiting = follower.backend.call("Health.Instances", { ...wish, options: { ...READ, minIndex: meta.index, maxWaitMs: 60_000 } });
+  it("paginates instances and wakes a blocking query when one is added", async () => {
+    const pageQuery = { tags: [], nodeMeta: {}, onlyPassing: false, order: "service", descending: false, limit: 1, after: "" } as const;
+    const { value, meta } = await follower.backend.call("Health.Instances", { ...pageQuery, options: READ });
+    const waiting = follower.backend.call("Health.Instances", { ...pageQuery, options: { ...READ, minIndex: meta.index, maxWaitMs: 60_000 } });
     const service = { ...SERVICE, node: "n2" };
     const registration = { node: { ...NODE, node: "n2" }, skipNodeUpdate: false, service, checks: [] };
     await follower.backend.call("Catalog.Register", { registration, options: WRITE });

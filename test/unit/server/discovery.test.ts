@@ -7,9 +7,9 @@ import { sampleQuery as query } from "../../support/samples.ts";
 import { READ, TestCluster, WRITE } from "./cluster.ts";
 
 const SOURCE = { near: "", ip: "", agent: "s1", datacenter: "dc1" };
-const WISH: InstanceQuery = { tags: [], nodeMeta: {}, onlyPassing: false, order: "service", descending: false, limit: 0, after: "" };
+const DEFAULT_PAGE_QUERY: InstanceQuery = { tags: [], nodeMeta: {}, onlyPassing: false, order: "service", descending: false, limit: 0, after: "" };
 
-describe("Service discovery at a server", () => {
+describe("service discovery on a server", () => {
   let cluster: TestCluster;
   let node: RunningNode;
 
@@ -52,17 +52,17 @@ describe("Service discovery at a server", () => {
     const request = { service: "web", connect: false, tags: [], nodeMeta: {}, near: "", options: { ...READ, filter } };
     return (await node.backend.call("Health.ServiceNodes", request)).value.map(({ service }) => service.id);
   };
-  const page = async (wish: Partial<InstanceQuery>, filter = 'Service.Service != "consul"') => {
-    const { value } = await node.backend.call("Health.Instances", { ...WISH, ...wish, options: { ...READ, filter } });
+  const page = async (overrides: Partial<InstanceQuery>, filter = 'Service.Service != "consul"') => {
+    const { value } = await node.backend.call("Health.Instances", { ...DEFAULT_PAGE_QUERY, ...overrides, options: { ...READ, filter } });
     return { ids: value.instances.map(({ service }) => service.id), total: value.total, next: value.next };
   };
-  const create = async (made: PreparedQuery): Promise<string> => node.backend.call("Query.Create", { query: { ...made, id: "" }, options: WRITE });
-  const execute = async (idOrName: string, how: Partial<RequestOf<"Query.Execute">> = {}) => {
-    const answer = await node.backend.call("Query.Execute", { idOrName, connect: false, limit: 0, source: SOURCE, options: READ, ...how });
-    return answer && { ...answer, ids: answer.found.instances.map(({ service }) => service.id) };
+  const create = async (definition: PreparedQuery): Promise<string> => node.backend.call("Query.Create", { query: { ...definition, id: "" }, options: WRITE });
+  const execute = async (idOrName: string, overrides: Partial<RequestOf<"Query.Execute">> = {}) => {
+    const response = await node.backend.call("Query.Execute", { idOrName, connect: false, limit: 0, source: SOURCE, options: READ, ...overrides });
+    return response && { ...response, ids: response.found.instances.map(({ service }) => service.id) };
   };
 
-  it("answers with those that a filter keeps, and with Consul's text when it is at fault", async () => {
+  it("applies a filter and returns Consul's error for an invalid one", async () => {
     assert.deepEqual(await instances("Checks.Status != critical and Service.Tags contains main"), ["w1", "w2"]);
     await assert.rejects(instances("Nope == 1"), {
       code: "internal",
@@ -70,13 +70,13 @@ describe("Service discovery at a server", () => {
     });
   });
 
-  it("passes a filter over where Consul knows none", async () => {
+  it("ignores the filter on endpoints where Consul does not support one", async () => {
     const { value } = await node.backend.call("Session.List", { options: { ...READ, filter: "Nope == 1" } });
 
     assert.deepEqual(value, []);
   });
 
-  it("gives instances of all services in pages that join without gaps, in each order", async () => {
+  it("paginates instances without gaps in every sort order", async () => {
     const all = await page({});
     const first = await page({ limit: 3 });
     const second = await page({ limit: 3, after: first.next });
@@ -90,7 +90,7 @@ describe("Service discovery at a server", () => {
     await assert.rejects(page({ after: "nonsense" }), { code: "bad-request" });
   });
 
-  it("moves no row to another page when one before it goes", async () => {
+  it("does not shift rows between pages when an earlier row is removed", async () => {
     await register("n0", { id: "a1", service: "aaa" }, "passing");
     const first = await page({ limit: 2 });
     await node.backend.call("Catalog.Deregister", { node: "n0", serviceId: "a1", checkId: "", options: WRITE });
@@ -104,7 +104,7 @@ describe("Service discovery at a server", () => {
     );
   });
 
-  it("executes a query by id and by name, without those that are critical", async () => {
+  it("executes a query by ID and by name, excluding critical instances", async () => {
     const id = await create(query({ name: "q1", dns: { ttl: "10s" } }, {}));
 
     for (const idOrName of [id, "q1", "Q1"]) assert.deepEqual((await execute(idOrName))?.ids.toSorted(), ["w1", "w2"], idOrName);
@@ -114,25 +114,25 @@ describe("Service discovery at a server", () => {
     await assert.rejects(execute("nobody"), { code: "not-found", message: "Query not found" });
   });
 
-  it("refuses queries in Consul's words and order, and takes any meta of services", async () => {
+  it("validates queries with Consul's messages and order, and accepts any service metadata", async () => {
     const template = { type: "name_prefix_match", regexp: "(", removeEmptyTags: false };
-    const refused = (reason: string): object => ({ code: "internal", message: reason });
+    const internalError = (reason: string): object => ({ code: "internal", message: reason });
     const id = await create(query({ name: "byname-", template: { ...template, regexp: "" } }, { serviceMeta: { "": "", "bad key": "x" } }));
 
-    await assert.rejects(create(query({ name: "BYNAME-", template }, {})), refused("name 'BYNAME-' aliases an existing query name"));
-    await assert.rejects(create(query({ name: id, template }, {})), refused(`name '${id}' aliases an existing query ID`));
+    await assert.rejects(create(query({ name: "BYNAME-", template }, {})), internalError("name 'BYNAME-' aliases an existing query name"));
+    await assert.rejects(create(query({ name: id, template }, {})), internalError(`name '${id}' aliases an existing query ID`));
     await assert.rejects(
       create(query({ name: "x", template }, {})),
-      refused("failed compiling template: Bad Regexp: error parsing regexp: missing closing ): `(`"),
+      internalError("failed compiling template: Bad Regexp: error parsing regexp: missing closing ): `(`"),
     );
     await assert.rejects(create(query({ name: "x" }, { nodeMeta: { "bad key": "x" } })), {
       message: "Invalid prepared query: Couldn't load metadata pair ('bad key', 'x'): Key contains invalid characters",
     });
-    await assert.rejects(execute(id), refused("prepared query templates can only be resolved up by name, not by ID"));
+    await assert.rejects(execute(id), internalError("prepared query templates can only be resolved up by name, not by ID"));
     assert.deepEqual((await execute("byname-x"))?.ids, []);
   });
 
-  it("executes a query with what it says of tags, meta, checks and passing", async () => {
+  it("applies a query's tag, metadata and health criteria", async () => {
     await create(query({ name: "tags" }, { tags: ["main", "!v2"] }));
     await create(query({ name: "meta" }, { serviceMeta: { env: "prod" } }));
     await create(query({ name: "rack" }, { nodeMeta: { rack: "n2" } }));
@@ -143,33 +143,33 @@ describe("Service discovery at a server", () => {
     assert.deepEqual(found, [["w1"], ["w1"], ["w2"], ["w1"], ["w1", "w2", "w3"]]);
   });
 
-  it("puts the node that is asked from first, by its name, as the agent and by its address", async () => {
+  it("sorts the source node first when it is specified by name, _agent or _ip", async () => {
     await create(query({ name: "near" }, { near: "_agent" }));
-    const firsts = async (source: Partial<typeof SOURCE>) => {
+    const firstResults = async (source: Partial<typeof SOURCE>) => {
       const seen = new Set<string | undefined>();
       for (let round = 0; round < 8; round++) seen.add((await execute("near", { source: { ...SOURCE, ...source } }))?.ids[0]);
       return [...seen];
     };
 
-    assert.deepEqual(await firsts({ near: "N2" }), ["w2"]);
-    assert.deepEqual(await firsts({ agent: "n1" }), ["w1"]);
-    assert.deepEqual(await firsts({ near: "_ip", ip: "10.0.0.2" }), ["w2"]);
+    assert.deepEqual(await firstResults({ near: "N2" }), ["w2"]);
+    assert.deepEqual(await firstResults({ agent: "n1" }), ["w1"]);
+    assert.deepEqual(await firstResults({ near: "_ip", ip: "10.0.0.2" }), ["w2"]);
   });
 
-  it("answers nobody where no other datacenter is known to fall back to", async () => {
+  it("returns no instances when no failover datacenter is known", async () => {
     await create(query({ name: "lost" }, { service: "none", failover: { nearestN: 3, datacenters: ["dc8", "dc9"] } }));
 
-    const answer = await execute("lost");
-    assert.deepEqual([answer?.ids, answer?.failovers], [[], 0]);
+    const response = await execute("lost");
+    assert.deepEqual([response?.ids, response?.failovers], [[], 0]);
   });
 
-  it("wakes a blocking query of a node's checks for that node alone", async () => {
+  it("wakes a blocking query on a node's checks only for changes to that node", async () => {
     const { meta } = await node.backend.call("Health.Node", { node: "n1", options: READ });
     let woken = false;
     const waiting = asPromise(() => node.backend.call("Health.Node", { node: "n1", options: { ...READ, minIndex: meta.index, maxWaitMs: 60_000 } })).then(
-      (answer) => {
+      (response) => {
         woken = true;
-        return answer;
+        return response;
       },
     );
 
@@ -181,7 +181,7 @@ describe("Service discovery at a server", () => {
     assert.equal((await waiting).value[0]?.status, "warning");
   });
 
-  it("does not answer at once for what happened to others since the client's last look", async () => {
+  it("keeps blocking when only other nodes changed since the client's index", async () => {
     const { meta } = await node.backend.call("Catalog.NodeServices", { node: "n1", options: READ });
     await register("n8", { id: "y", service: "y" }, "passing");
 
@@ -190,7 +190,7 @@ describe("Service discovery at a server", () => {
     assert.ok(performance.now() - began >= 150);
   });
 
-  it("answers a blocking query of a node that goes", async () => {
+  it("wakes a blocking query when its node is deregistered", async () => {
     const { meta } = await node.backend.call("Catalog.NodeServices", { node: "n8", options: READ });
     const waiting = node.backend.call("Catalog.NodeServices", { node: "n8", options: { ...READ, minIndex: meta.index, maxWaitMs: 60_000 } });
     await node.backend.call("Catalog.Deregister", { node: "n8", serviceId: "", checkId: "", options: WRITE });

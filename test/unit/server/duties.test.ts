@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import type { ServerContext } from "../../../src/server/context.ts";
-import { Duties, type Duty } from "../../../src/server/leader/duties.ts";
+import { LeaderTaskRunner, type LeaderTask } from "../../../src/server/leader/tasks.ts";
 import { VERSION_NEGOTIATION_MS } from "../../../src/server/limits.ts";
 import { HandClock } from "../../support/hand-clock.ts";
 
@@ -28,7 +28,7 @@ function createServer() {
       },
     },
   } as unknown as ServerContext;
-  const duty: Duty = {
+  const duty: LeaderTask = {
     name: "slow",
     start(scope) {
       const { term } = status;
@@ -37,7 +37,7 @@ function createServer() {
       scope.defer(() => new Promise((resolve) => cleanups.push(resolve)));
     },
   };
-  const duties = new Duties(context, [duty]);
+  const duties = new LeaderTaskRunner(context, [duty]);
   const become = async (role: "leader" | "follower"): Promise<void> => {
     status.role = role;
     if (role === "leader") status.term += 1;

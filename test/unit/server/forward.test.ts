@@ -4,7 +4,7 @@ import type { LeadershipView, RaftNode } from "../../../src/cluster/raft/index.t
 import { Deadlines } from "../../../src/cluster/rpc/index.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { asNodeId, asTerm } from "../../../src/lib/util/ids.ts";
-import { Cancel } from "../../../src/server/cancel.ts";
+import { CallCancellation } from "../../../src/server/cancel.ts";
 import { Forwarder } from "../../../src/server/forward.ts";
 import { Leadership } from "../../../src/server/leadership.ts";
 import { HandClock } from "../../support/hand-clock.ts";
@@ -12,17 +12,17 @@ import { HandClock } from "../../support/hand-clock.ts";
 const A = { id: asNodeId("a"), address: "a:1" };
 const B = { id: asNodeId("b"), address: "b:1" };
 
-/** A follower whose leaders come and go by order of the test. */
+/** A follower whose view of the leader is controlled by the test. */
 class Follower {
   readonly clock = new HandClock();
   readonly forwarder: Forwarder;
-  #tell: (view: LeadershipView) => void = () => undefined;
+  #notify: (view: LeadershipView) => void = () => undefined;
 
   constructor(leader: LeadershipView["leader"]) {
     const raft = {
       status: () => ({ role: "follower", term: asTerm(1), leader }),
       onLeadership: (listener: (view: LeadershipView) => void) => {
-        this.#tell = listener;
+        this.#notify = listener;
         return { [Symbol.dispose]: () => undefined };
       },
       onConfiguration: () => ({ [Symbol.dispose]: () => undefined }),
@@ -37,139 +37,139 @@ class Follower {
     });
   }
 
-  now(leader: LeadershipView["leader"], role: LeadershipView["role"] = "follower"): void {
-    this.#tell({ role, term: asTerm(2), leader });
+  setLeader(leader: LeadershipView["leader"], role: LeadershipView["role"] = "follower"): void {
+    this.#notify({ role, term: asTerm(2), leader });
   }
 
-  async turn(to: number): Promise<void> {
+  async advanceTo(to: number): Promise<void> {
     this.clock.turn(to);
     await new Promise((resolve) => setImmediate(resolve));
   }
 }
 
-/** A call that each server answers as the test says; those of whom nothing is said never answer. */
-function callOf(reads: boolean, answers: Readonly<Record<string, () => Promise<string>>>) {
+/** Creates a call with a scripted response per server. Servers without one never respond. */
+function createCall(reads: boolean, responses: Readonly<Record<string, () => Promise<string>>>) {
   const asked: string[] = [];
-  const cancel = new Cancel();
-  const ask = (who: string, onCancel?: (run: () => void) => void): Promise<string> => {
+  const cancel = new CallCancellation();
+  const send = (who: string, onCancel?: (run: () => void) => void): Promise<string> => {
     asked.push(who);
-    const answer = answers[who];
-    if (answer !== undefined) return answer();
+    const response = responses[who];
+    if (response !== undefined) return response();
     return new Promise((_resolve, reject) => onCancel?.(() => reject(new KvorumError("unavailable", "Call cancelled"))));
   };
   return {
     asked,
     cancel,
-    call: { here: () => ask("here"), there: (leader: { readonly id: string }, onCancel: (run: () => void) => void) => ask(leader.id, onCancel), reads, cancel },
+    call: { here: () => send("here"), there: (leader: { readonly id: string }, onCancel: (run: () => void) => void) => send(leader.id, onCancel), reads, cancel },
   };
 }
 
 const failing = (code: ConstructorParameters<typeof KvorumError>[0]) => () => Promise.reject(new KvorumError(code, `${code} there`));
 
 describe("Forwarder", () => {
-  it("waits for a leader up to the hold time, then says `No cluster leader`", async () => {
+  it("waits for a leader until the hold timeout, then fails with No cluster leader", async () => {
     const follower = new Follower(undefined);
-    const { call, asked } = callOf(false, {});
+    const { call, asked } = createCall(false, {});
     const failed = assert.rejects(follower.forwarder.run(call), { code: "no-leader", message: "No cluster leader" });
 
-    await follower.turn(6_999);
-    await follower.turn(7_001);
+    await follower.advanceTo(6_999);
+    await follower.advanceTo(7_001);
 
     await failed;
     assert.deepEqual(asked, []);
   });
 
-  it("goes on as soon as there is one, here or elsewhere", async () => {
+  it("proceeds as soon as a local or remote leader is elected", async () => {
     for (const [role, leader, who] of [
       ["leader", A, "here"],
       ["follower", B, "b"],
     ] as const) {
       const follower = new Follower(undefined);
-      const { call, asked } = callOf(false, { here: async () => "done", b: async () => "done" });
-      const answer = follower.forwarder.run(call);
-      await follower.turn(100);
+      const { call, asked } = createCall(false, { here: async () => "done", b: async () => "done" });
+      const response = follower.forwarder.run(call);
+      await follower.advanceTo(100);
 
-      follower.now(leader, role);
+      follower.setLeader(leader, role);
 
-      assert.equal(await answer, "done");
+      assert.equal(await response, "done");
       assert.deepEqual(asked, [who]);
     }
   });
 
-  it("asks a read again after a broken connection, but not a write: it may have happened", async () => {
-    const write = callOf(false, { a: failing("leadership-lost") });
+  it("retries a read but not a write when the outcome is unknown", async () => {
+    const write = createCall(false, { a: failing("leadership-lost") });
     await assert.rejects(new Follower(A).forwarder.run(write.call), { code: "leadership-lost", message: "rpc error making call: leadership-lost there" });
     assert.deepEqual(write.asked, ["a"]);
 
     const follower = new Follower(A);
-    const read = callOf(true, { a: failing("leadership-lost"), b: async () => "done" });
-    const answer = follower.forwarder.run(read.call);
-    await follower.turn(1);
-    follower.now(B);
-    await follower.turn(200);
+    const read = createCall(true, { a: failing("leadership-lost"), b: async () => "done" });
+    const response = follower.forwarder.run(read.call);
+    await follower.advanceTo(1);
+    follower.setLeader(B);
+    await follower.advanceTo(200);
 
-    assert.equal(await answer, "done");
+    assert.equal(await response, "done");
     assert.deepEqual(read.asked.at(-1), "b");
   });
 
-  it("tries a write again when the other says that nothing was done", async () => {
+  it("retries a write that was rejected with not-leader", async () => {
     const follower = new Follower(A);
-    const { call, asked } = callOf(false, { a: failing("not-leader"), b: async () => "done" });
-    const answer = follower.forwarder.run(call);
-    await follower.turn(0);
+    const { call, asked } = createCall(false, { a: failing("not-leader"), b: async () => "done" });
+    const response = follower.forwarder.run(call);
+    await follower.advanceTo(0);
 
-    follower.now(B);
+    follower.setLeader(B);
 
-    assert.equal(await answer, "done");
+    assert.equal(await response, "done");
     assert.deepEqual(asked, ["a", "b"]);
   });
 
-  it("asks the new leader at once when a read waits at one that leads no more", async () => {
+  it("retries a blocked read on the new leader immediately", async () => {
     const follower = new Follower(A);
-    const { call, asked } = callOf(true, { b: async () => "done" });
-    const answer = follower.forwarder.run(call);
-    await follower.turn(60_000);
+    const { call, asked } = createCall(true, { b: async () => "done" });
+    const response = follower.forwarder.run(call);
+    await follower.advanceTo(60_000);
 
-    follower.now(B);
-    await follower.turn(60_001);
-    await follower.turn(60_200);
+    follower.setLeader(B);
+    await follower.advanceTo(60_001);
+    await follower.advanceTo(60_200);
 
-    assert.equal(await answer, "done");
+    assert.equal(await response, "done");
     assert.deepEqual(asked, ["a", "b"]);
   });
 
-  it("gives a write up, its end unknown, when it waits at one that leads no more: it must not be done late", async () => {
+  it("fails a write that is pending on a former leader after the grace period", async () => {
     const follower = new Follower(A);
-    const { call, asked } = callOf(false, { b: async () => "done late" });
+    const { call, asked } = createCall(false, { b: async () => "done late" });
     const failed = assert.rejects(follower.forwarder.run(call), { code: "leadership-lost" });
-    await follower.turn(1_000);
+    await follower.advanceTo(1_000);
 
-    follower.now(B);
-    await follower.turn(1_499);
-    await follower.turn(1_501);
+    follower.setLeader(B);
+    await follower.advanceTo(1_499);
+    await follower.advanceTo(1_501);
 
     await failed;
     assert.deepEqual(asked, ["a"]);
   });
 
-  it("begins no attempt of a write after the hold time, however long the one before took", async () => {
+  it("does not retry a write after the hold timeout, even if the last attempt was slow", async () => {
     const follower = new Follower(A);
-    let refuse: (error: Error) => void = () => undefined;
-    const { call, asked } = callOf(false, { a: () => new Promise((_resolve, reject) => (refuse = reject)) });
+    let rejectCall: (error: Error) => void = () => undefined;
+    const { call, asked } = createCall(false, { a: () => new Promise((_resolve, reject) => (rejectCall = reject)) });
     const failed = assert.rejects(follower.forwarder.run(call), { code: "no-leader" });
-    await follower.turn(8_000);
+    await follower.advanceTo(8_000);
 
-    refuse(new KvorumError("not-leader", "at last"));
+    rejectCall(new KvorumError("not-leader", "at last"));
 
     await failed;
     assert.deepEqual(asked, ["a"]);
   });
 
-  it("stops when the client has gone", async () => {
+  it("stops when the client cancels", async () => {
     const follower = new Follower(A);
-    const { call, cancel, asked } = callOf(true, {});
+    const { call, cancel, asked } = createCall(true, {});
     const failed = assert.rejects(follower.forwarder.run(call), { code: "unavailable" });
-    await follower.turn(10);
+    await follower.advanceTo(10);
 
     cancel.fire();
 

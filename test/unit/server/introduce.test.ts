@@ -2,51 +2,51 @@ import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { describe, it } from "node:test";
 import { SignJWT } from "jose";
-import { authMethods } from "../../../src/server/auth-methods/index.ts";
+import { createAuthMethods } from "../../../src/server/auth-methods/index.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
-import { introduce } from "../../../src/server/endpoints/acl/introduce.ts";
+import { authorizeAutoConfig } from "../../../src/server/endpoints/acl/introduce.ts";
 import { WRITE } from "./cluster.ts";
 
 const NOW = 1_800_000_000_000;
 const { publicKey, privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
 const pem = String(publicKey.export({ type: "spki", format: "pem" }));
 
-const tokenFor = (node: string): Promise<string> =>
+const signToken = (node: string): Promise<string> =>
   new SignJWT({ node })
     .setProtectedHeader({ alg: "RS256" })
     .setIssuedAt(NOW / 1_000)
     .setExpirationTime(NOW / 1_000 + 60)
     .sign(privateKey);
 
-/** A leader without access control. */
-function leader(claimAssertions: readonly string[]): ServerContext {
+/** Creates the context of a leader with ACLs disabled. */
+function createLeaderContext(claimAssertions: readonly string[]): ServerContext {
   const method = { JWTValidationPubKeys: [pem], ClaimMappings: { node: "node" } };
   return {
     settings: { introductions: { method, claimAssertions }, datacenter: "dc1" },
-    logins: authMethods({ wall: () => NOW as never }),
+    logins: createAuthMethods({ wall: () => NOW as never }),
     access: { settings: { enabled: false } },
   } as unknown as ServerContext;
 }
 
-describe("an agent that comes with a signed token (auto_config)", () => {
-  const context = leader([`value.node == "\${node}"`]);
-  const ask = async (node: string, bearerToken: string) => introduce(context, { node, bearerToken, options: WRITE });
+describe("auto_config authorization", () => {
+  const context = createLeaderContext([`value.node == "\${node}"`]);
+  const authorize = async (node: string, bearerToken: string) => authorizeAutoConfig(context, { node, bearerToken, options: WRITE });
 
-  it("is taken in by the name that its token is for", async () => {
-    assert.deepEqual(await ask("web-1", await tokenFor("web-1")), { secretId: "" });
+  it("accepts an agent whose name matches its token", async () => {
+    assert.deepEqual(await authorize("web-1", await signToken("web-1")), { secretId: "" });
   });
 
-  it("is refused by another name, or with a token that nobody signed", async () => {
-    await assert.rejects(ask("web-2", await tokenFor("web-1")), { code: "permission-denied", message: "Permission denied: Failed JWT claim assertion" });
-    await assert.rejects(ask("web-1", "a.b.c"), { code: "permission-denied", message: /^Permission denied: Failed JWT authorization: / });
+  it("rejects a mismatched name or an unsigned token", async () => {
+    await assert.rejects(authorize("web-2", await signToken("web-1")), { code: "permission-denied", message: "Permission denied: Failed JWT claim assertion" });
+    await assert.rejects(authorize("web-1", "a.b.c"), { code: "permission-denied", message: /^Permission denied: Failed JWT authorization: / });
   });
 
-  it("cannot write an assertion of its own into its name", async () => {
-    await assert.rejects(ask('x" or value.node != "x', await tokenFor("web-1")), { code: "permission-denied", message: /is no name for an agent$/ });
+  it("rejects a node name that injects a filter expression", async () => {
+    await assert.rejects(authorize('x" or value.node != "x', await signToken("web-1")), { code: "permission-denied", message: /is not a valid node name$/ });
   });
 
-  it("is refused where no server gives settings", async () => {
+  it("rejects the request when auto_config is disabled", async () => {
     const without = { ...context, settings: { ...context.settings, introductions: undefined } };
-    await assert.rejects(introduce(without, { node: "a", bearerToken: "", options: WRITE }), { message: "Permission denied: Auto Config is disabled" });
+    await assert.rejects(authorizeAutoConfig(without, { node: "a", bearerToken: "", options: WRITE }), { message: "Permission denied: Auto Config is disabled" });
   });
 });

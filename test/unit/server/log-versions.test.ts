@@ -6,7 +6,7 @@ import { checkRestorable } from "../../../src/server/endpoints/restore-version.t
 import { LogVersions } from "../../../src/server/log-versions.ts";
 import type { Archive } from "../../../src/server/snapshot-archive/index.ts";
 import { LOG_VERSION } from "../../../src/server/state/index.ts";
-import { benchAt, chunksOf } from "./state/versioned-states.ts";
+import { createHarnessAtVersion, snapshotChunks } from "./state/versioned-states.ts";
 
 function createLeader(clusterVersion: number) {
   const state = { clusterVersion };
@@ -69,7 +69,7 @@ describe("LogVersions", () => {
 describe("checkRestorable", () => {
   it("rejects exactly the backups that are newer than the oldest server", async () => {
     for (const backupVersion of [0, 1, 2]) {
-      const chunks = chunksOf(benchAt(backupVersion));
+      const chunks = snapshotChunks(createHarnessAtVersion(backupVersion));
       const archive = { chunks: () => chunks } as unknown as Archive;
       for (const common of [0, 1, 2]) {
         const check = checkRestorable({ logVersions: { common } } as ServerContext, archive);

@@ -3,13 +3,13 @@ import { describe, it } from "node:test";
 import type { ServerContext } from "../../../src/server/context.ts";
 import { findNodeIdConflict } from "../../../src/server/node-id-conflict.ts";
 import { until } from "../../support/until.ts";
-import { configOf, READ, TestCluster, WRITE } from "./cluster.ts";
-import { Bench, node } from "./state/harness.ts";
+import { createServerConfig, READ, TestCluster, WRITE } from "./cluster.ts";
+import { StoreHarness, node } from "./state/harness.ts";
 
 const ID = "abcdef00-0000-4000-8000-000000000001";
 
 function conflictWith(members: readonly { readonly name: string; readonly address: string; readonly status: string }[], id = ID): string | undefined {
-  const bench = new Bench();
+  const bench = new StoreHarness();
   bench.node("original", { id: ID });
   const context = { state: bench.store, members: { members: () => members.map((member) => ({ ...member, id: ID })) } };
   return findNodeIdConflict(context as unknown as ServerContext, { id, node: "other" });
@@ -34,7 +34,7 @@ describe("a node ID under a second name", () => {
     const { backend } = cluster.leader;
     const names = async () => (await backend.call("Catalog.Nodes", { nodeMeta: {}, near: "", options: READ })).value.map((one) => one.node);
     await until("the server is registered", async () => (await names()).length > 0);
-    const clone = node("clone", { id: configOf(1).nodeId });
+    const clone = node("clone", { id: createServerConfig(1).nodeId });
     const registration = { node: clone, skipNodeUpdate: false, service: undefined, checks: [] };
     await assert.rejects(async () => backend.call("Catalog.Register", { registration, options: WRITE }), /in use by the running node "s1"/);
     const { errors } = await backend.call("Txn.Apply", { ops: [{ kind: "node", verb: "set", node: clone, index: 0 }], options: WRITE });

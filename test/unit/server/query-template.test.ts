@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
-import { checkTemplate, fillIn } from "../../../src/server/endpoints/query-template.ts";
-import { maxTemplateName } from "../../../src/server/limits.ts";
+import { checkTemplate, renderQueryTemplate } from "../../../src/server/endpoints/query-template.ts";
+import { MAX_TEMPLATE_NAME_LENGTH } from "../../../src/server/limits.ts";
 import { sampleQuery as query } from "../../support/samples.ts";
 
 const TYPE = "name_prefix_match";
 
-/** What Consul 1.8.7 made of these for the name `u-abc`, with the prefix `u-` and the expression `^u-(.*)$`. */
-const FILLED: readonly (readonly [template: string, filled: string])[] = [
+/** Output of Consul 1.8.7 for the name `u-abc`, the prefix `u-` and the expression `^u-(.*)$`. */
+const RENDER_CASES: readonly (readonly [template: string, filled: string])[] = [
   ["$${name.full}", "${name.full}"],
   ["${name.full}${name.prefix}-x", "u-abcu--x"],
   ["${name.suffix}", "abc"],
@@ -27,10 +27,13 @@ const FILLED: readonly (readonly [template: string, filled: string])[] = [
   ["[${agent.segment}]", "[]"],
 ];
 
-/** Asked of Consul 1.8.7 with the name `geo-db-42`, the prefix `geo-` and the expression `^geo-([a-z]+)-?([0-9]*)$`: what each is filled in as, or why not. */
+/**
+ * Results and errors recorded from Consul 1.8.7 for the name `geo-db-42`, the prefix `geo-` and the
+ * expression `^geo-([a-z]+)-?([0-9]*)$`.
+ */
 const RECORDED = JSON.parse(readFileSync(new URL("templates-1.8.7.json", import.meta.url), "utf8")) as readonly (readonly [string, boolean, string])[];
 
-const FAULTS: readonly (readonly [template: string, reason: string])[] = [
+const ERROR_CASES: readonly (readonly [template: string, reason: string])[] = [
   ["${bogus}", "Bad evaluation for '${bogus}' in Service.Service: 1:3: unknown variable accessed: bogus"],
   ["${name.nope}", "Bad evaluation for '${name.nope}' in Service.Service: 1:3: unknown variable accessed: name.nope"],
   ["${nope(1)}", "Bad evaluation for '${nope(1)}' in Service.Service: 1:3: unknown function called: nope"],
@@ -40,43 +43,43 @@ const FAULTS: readonly (readonly [template: string, reason: string])[] = [
   ["${name.full", "Bad format '${name.full' in Service.Service: parse error: syntax error"],
 ];
 
-describe("a template of a prepared query", () => {
-  it("cannot expand a field without limit", () => {
+describe("prepared query templates", () => {
+  it("limits the expanded length of a field", () => {
     const template = query({ name: "u-", template: { type: TYPE, regexp: "", removeEmptyTags: false } }, { service: "${name.full}".repeat(100) });
-    assert.throws(() => fillIn(template, `u-${"x".repeat(1000)}`), /exceeds the limit/);
+    assert.throws(() => renderQueryTemplate(template, `u-${"x".repeat(1000)}`), /exceeds the limit/);
   });
 
-  for (const [template, filled] of FILLED) {
-    it(`is filled in as Consul does it: ${template}`, () => {
-      const made = fillIn(query({ name: "u-", template: { type: TYPE, regexp: "^u-(.*)$", removeEmptyTags: false } }, { service: template }), "u-abc");
+  for (const [template, filled] of RENDER_CASES) {
+    it(`renders like Consul: ${template}`, () => {
+      const rendered = renderQueryTemplate(query({ name: "u-", template: { type: TYPE, regexp: "^u-(.*)$", removeEmptyTags: false } }, { service: template }), "u-abc");
 
-      assert.equal(made.service.service, filled);
+      assert.equal(rendered.service.service, filled);
     });
   }
-  for (const [template, reason] of FAULTS) {
-    it(`is refused in Consul's words: ${template}`, () => {
-      const refused = query({ name: "u-", template: { type: TYPE, regexp: "", removeEmptyTags: false } }, { service: template });
+  for (const [template, reason] of ERROR_CASES) {
+    it(`fails with Consul's message: ${template}`, () => {
+      const invalid = query({ name: "u-", template: { type: TYPE, regexp: "", removeEmptyTags: false } }, { service: template });
 
-      assert.throws(() => checkTemplate(refused), { code: "internal", message: `failed compiling template: ${reason}` });
+      assert.throws(() => checkTemplate(invalid), { code: "internal", message: `failed compiling template: ${reason}` });
     });
   }
 
-  for (const [template, good, said] of RECORDED) {
-    it(`comes to what it does at Consul 1.8.7: ${template}`, () => {
-      const kept = query({ name: "geo-", template: { type: TYPE, regexp: "^geo-([a-z]+)-?([0-9]*)$", removeEmptyTags: false } }, { service: template });
-      const made = (): string => {
-        checkTemplate(kept); // as when it is created
-        return fillIn(kept, "geo-db-42").service.service;
+  for (const [template, good, expected] of RECORDED) {
+    it(`matches the result recorded from Consul 1.8.7: ${template}`, () => {
+      const stored = query({ name: "geo-", template: { type: TYPE, regexp: "^geo-([a-z]+)-?([0-9]*)$", removeEmptyTags: false } }, { service: template });
+      const rendered = (): string => {
+        checkTemplate(stored); // as on creation
+        return renderQueryTemplate(stored, "geo-db-42").service.service;
       };
 
-      if (good) assert.equal(made(), said);
-      else assert.throws(made, ({ message }: Error) => message.replace(` '${template}' in Service.Service`, "") === `failed compiling template: ${said}`);
+      if (good) assert.equal(rendered(), expected);
+      else assert.throws(rendered, ({ message }: Error) => message.replace(` '${template}' in Service.Service`, "") === `failed compiling template: ${expected}`);
     });
   }
 
-  it("does not break the connection off where Consul does: texts as numbers, division by nothing, signs without a meaning", () => {
+  it("handles inputs that crash Consul: string arithmetic, division by zero and unary plus", () => {
     const filled = (service: string): string =>
-      fillIn(query({ name: "", template: { type: TYPE, regexp: "", removeEmptyTags: false } }, { service }), "x").service.service;
+      renderQueryTemplate(query({ name: "", template: { type: TYPE, regexp: "", removeEmptyTags: false } }, { service }), "x").service.service;
 
     assert.equal(filled('${"1" + "2"}'), "3");
     assert.throws(() => filled("${1 / 0}"), { message: /divide by zero/ });
@@ -84,17 +87,17 @@ describe("a template of a prepared query", () => {
     assert.throws(() => filled("${+1}"), { message: /Bad format/ });
   });
 
-  it("is refused when it is deeper than the stack should be, and worked out when it is long", () => {
+  it("rejects excessive nesting but evaluates long expressions", () => {
     const filled = (service: string): string =>
-      fillIn(query({ name: "", template: { type: TYPE, regexp: "", removeEmptyTags: false } }, { service }), "x").service.service;
+      renderQueryTemplate(query({ name: "", template: { type: TYPE, regexp: "", removeEmptyTags: false } }, { service }), "x").service.service;
 
     assert.equal(filled(`\${${"(".repeat(100)}1${")".repeat(100)}}`), "1");
     assert.throws(() => filled(`\${${"(".repeat(100_000)}1${")".repeat(100_000)}}`), { message: /Bad format/ });
     assert.equal(filled(`\${1${" + 1".repeat(20_000)}}`), "20001");
   });
 
-  it("is filled in wherever its service has texts", () => {
-    const made = fillIn(
+  it("renders every string field of the service", () => {
+    const rendered = renderQueryTemplate(
       query(
         { name: "", template: { type: TYPE, regexp: "^(.*)-in-(.*)$", removeEmptyTags: true } },
         {
@@ -108,44 +111,44 @@ describe("a template of a prepared query", () => {
       "web-in-eu",
     );
 
-    const { service, near, tags, nodeMeta, failover } = made.service;
+    const { service, near, tags, nodeMeta, failover } = rendered.service;
     assert.deepEqual(
       { service, near, tags, nodeMeta, failover: failover.datacenters },
       { service: "web", near: "eu", tags: ["!eu"], nodeMeta: { dc: "eu" }, failover: ["eu"] },
     );
   });
 
-  const MARKS = { name: "Geo-", template: { type: TYPE, regexp: "(", removeEmptyTags: false } };
+  const BASE_QUERY = { name: "Geo-", template: { type: TYPE, regexp: "(", removeEmptyTags: false } };
   const ORDER: readonly (readonly [service: string, tag: string, regexp: string, reason: string])[] = [
     ["${bogus}", "${", "(", "Bad format '${' in Service.Tags[0]: parse error: syntax error"],
     ["${bogus}", "${name.full}", "(", "Bad Regexp: error parsing regexp: missing closing ): `(`"],
     ["${bogus}", "${name.full}", "x", "Bad evaluation for '${bogus}' in Service.Service: 1:3: unknown variable accessed: bogus"],
   ];
   for (const [service, tag, regexp, reason] of ORDER) {
-    it(`is refused for the first of its faults, in Consul's order: ${service} ${tag} ${regexp}`, () => {
-      const refused = query({ ...MARKS, template: { ...MARKS.template, regexp } }, { service, tags: [tag] });
+    it(`reports the first error in Consul's order: ${service} ${tag} ${regexp}`, () => {
+      const invalid = query({ ...BASE_QUERY, template: { ...BASE_QUERY.template, regexp } }, { service, tags: [tag] });
 
-      assert.throws(() => checkTemplate(refused), { message: `failed compiling template: ${reason}` });
+      assert.throws(() => checkTemplate(invalid), { message: `failed compiling template: ${reason}` });
     });
   }
 
-  it("has the whole name for a suffix when the name begins in other letters, and no tags at all when the empty ones are left out (Consul 1.8.7)", () => {
-    const made = fillIn(query({ name: "Geo-", template: { type: TYPE, regexp: "", removeEmptyTags: true } }, { service: "${name.suffix}" }), "geo-x");
+  it("strips the prefix case-sensitively and returns an empty tag list with removeEmptyTags, like Consul 1.8.7", () => {
+    const rendered = renderQueryTemplate(query({ name: "Geo-", template: { type: TYPE, regexp: "", removeEmptyTags: true } }, { service: "${name.suffix}" }), "geo-x");
 
-    assert.deepEqual([made.service.service, made.service.tags], ["geo-x", []]);
-    assert.equal(fillIn(query({ name: "Geo-", template: { type: TYPE, regexp: "", removeEmptyTags: false } }, {}), "geo-x").service.tags, undefined);
+    assert.deepEqual([rendered.service.service, rendered.service.tags], ["geo-x", []]);
+    assert.equal(renderQueryTemplate(query({ name: "Geo-", template: { type: TYPE, regexp: "", removeEmptyTags: false } }, {}), "geo-x").service.tags, undefined);
   });
 
-  it("is refused with Go's words when its expression is none", () => {
-    const refused = query({ template: { type: TYPE, regexp: "(", removeEmptyTags: false } }, {});
+  it("rejects an invalid regular expression with Go's message", () => {
+    const invalid = query({ template: { type: TYPE, regexp: "(", removeEmptyTags: false } }, {});
 
-    assert.throws(() => checkTemplate(refused), { message: "failed compiling template: Bad Regexp: error parsing regexp: missing closing ): `(`" });
+    assert.throws(() => checkTemplate(invalid), { message: "failed compiling template: Bad Regexp: error parsing regexp: missing closing ): `(`" });
   });
 
-  it("does not search names beyond the bound", () => {
+  it("does not match names that exceed the length limit", () => {
     const template = query({ name: "", template: { type: TYPE, regexp: "(.)$", removeEmptyTags: false } }, { service: "x${match(1)}" });
 
-    assert.equal(fillIn(template, "a".repeat(maxTemplateName)).service.service, "xa");
-    assert.equal(fillIn(template, "a".repeat(maxTemplateName + 1)).service.service, "x");
+    assert.equal(renderQueryTemplate(template, "a".repeat(MAX_TEMPLATE_NAME_LENGTH)).service.service, "xa");
+    assert.equal(renderQueryTemplate(template, "a".repeat(MAX_TEMPLATE_NAME_LENGTH + 1)).service.service, "x");
   });
 });

@@ -11,7 +11,7 @@ const put = async (node: RunningNode, name: string, value: string): Promise<bool
   node.backend.call("KV.Apply", { write: { verb: "set", key: key(name), value: Buffer.from(value), flags: 0n }, options: WRITE });
 const get = async (node: RunningNode, name: string, options = {}) => node.backend.call("KV.Get", { key: key(name), options: { ...READ, ...options } });
 
-describe("Three servers", () => {
+describe("a three-server cluster", () => {
   let cluster: TestCluster;
 
   before(async () => {
@@ -25,7 +25,7 @@ describe("Three servers", () => {
     return node;
   };
 
-  it("take a write on any of them and read it on any other", async () => {
+  it("accepts a write on any server and serves it from every other", async () => {
     for (const node of cluster.nodes) {
       await put(node, `by-${node.name}`, node.name);
       for (const other of cluster.nodes) {
@@ -35,19 +35,19 @@ describe("Three servers", () => {
     }
   });
 
-  it("answer a stale read by themselves, with the time since they heard from the leader", async () => {
+  it("serves stale reads locally and reports the last leader contact", async () => {
     await put(cluster.leader, "old", "1");
     const node = follower();
-    const answer = await until("it has arrived", async () => {
+    const response = await until("the write is replicated", async () => {
       const read = await get(node, "old", { consistency: "stale" });
       return read.value === undefined ? undefined : read;
     });
 
-    assert.equal(answer.meta.knownLeader, true);
-    assert.ok(answer.meta.lastContactMs >= 0 && answer.meta.lastContactMs < 60_000);
+    assert.equal(response.meta.knownLeader, true);
+    assert.ok(response.meta.lastContactMs >= 0 && response.meta.lastContactMs < 60_000);
   });
 
-  it("begin errors that come from the leader with Consul's words", async () => {
+  it("prefixes errors from the leader as Consul does", async () => {
     const session = { id: "", name: "", node: "s1", lockDelayNs: 0, behavior: "release", ttl: "1ms", nodeChecks: [], serviceChecks: undefined } as const;
     const message = "Invalid Session TTL '1000000', must be between [200ms=24h0m0s]";
 
@@ -55,7 +55,7 @@ describe("Three servers", () => {
     await assert.rejects(async () => cluster.leader.backend.call("Session.Create", { session, options: WRITE }), { message });
   });
 
-  it("leave what a session may be to the leader", async () => {
+  it("validates sessions on the leader", async () => {
     const session = { id: "", name: "", node: "", lockDelayNs: 0, behavior: "explode", ttl: "", nodeChecks: [], serviceChecks: undefined } as const;
     const create = async (node: string) => follower().backend.call("Session.Create", { session: { ...session, node }, options: WRITE });
 
@@ -63,7 +63,7 @@ describe("Three servers", () => {
     await assert.rejects(create("s1"), { message: "rpc error making call: Invalid Behavior setting 'explode'" });
   });
 
-  it("pass errors of snapshots on as they are, as Consul does", async () => {
+  it("returns snapshot errors without a prefix, as Consul does", async () => {
     const body = (async function* () {
       yield Buffer.from("rubbish");
     })();
@@ -73,28 +73,28 @@ describe("Three servers", () => {
     });
   });
 
-  it("wake a blocking query that was asked of a follower, and free it on the leader when its client goes", async () => {
+  it("wakes a forwarded blocking query and cancels one whose client disconnects", async () => {
     await put(cluster.leader, "far", "1");
     const { meta } = await get(follower(), "far");
     const waiting = get(follower(), "far", { minIndex: meta.index, maxWaitMs: 60_000 });
     let cancel: (() => void) | undefined;
-    const ask = { key: key("far"), options: { ...READ, minIndex: meta.index + 1_000, maxWaitMs: 60_000 } };
+    const request = { key: key("far"), options: { ...READ, minIndex: meta.index + 1_000, maxWaitMs: 60_000 } };
     const left = asPromise(() =>
-      follower(1).backend.call("KV.Get", ask, (run) => {
+      follower(1).backend.call("KV.Get", request, (run) => {
         cancel = run;
       }),
     );
-    const gone = assert.rejects(left);
-    await until("it can be ended", () => cancel !== undefined);
+    const rejected = assert.rejects(left);
+    await until("the query can be cancelled", () => cancel !== undefined);
 
     cancel?.();
     await put(follower(1), "far", "2");
 
     assert.equal((await waiting).value?.value, "2");
-    await gone;
+    await rejected;
   });
 
-  it("tell their members, peers and health", async () => {
+  it("reports members, peers and health", async () => {
     const peers = await follower().backend.call("Status.Peers", { datacenter: "" });
     assert.deepEqual([...peers].sort(), cluster.nodes.map((node) => node.rpcAddress).sort());
     assert.equal(await follower().backend.call("Status.Leader", { datacenter: "" }), cluster.leader.rpcAddress);
@@ -108,35 +108,35 @@ describe("Three servers", () => {
         ["s3", "alive"],
       ],
     );
-    const health = await until("all are healthy", async () => {
-      const answer = await follower().backend.call("Operator.AutopilotHealth", { options: READ });
-      return answer.healthy && answer.servers.length === 3 && answer.failureTolerance > 0 ? answer : undefined;
+    const health = await until("all servers are healthy", async () => {
+      const response = await follower().backend.call("Operator.AutopilotHealth", { options: READ });
+      return response.healthy && response.servers.length === 3 && response.failureTolerance > 0 ? response : undefined;
     });
     assert.equal(health.failureTolerance, 1);
   });
 
-  it("hand the leadership over by order, and a blocking query on the old leader goes on at the new one", async () => {
+  it("transfers leadership on request and moves blocking queries to the new leader", async () => {
     await put(cluster.leader, "moving", "1");
-    const before_ = cluster.leader;
-    const { meta } = await get(before_, "moving");
-    const waiting = get(before_, "moving", { minIndex: meta.index, maxWaitMs: 60_000 });
-    const heir = follower();
+    const oldLeader = cluster.leader;
+    const { meta } = await get(oldLeader, "moving");
+    const waiting = get(oldLeader, "moving", { minIndex: meta.index, maxWaitMs: 60_000 });
+    const successor = follower();
 
-    await before_.backend.call("Operator.RaftTransferLeader", { id: heir.id, options: WRITE });
-    await until("the heir leads", () => heir.raft.status().role === "leader", 60_000, 5);
-    await put(heir, "moving", "2");
+    await oldLeader.backend.call("Operator.RaftTransferLeader", { id: successor.id, options: WRITE });
+    await until("the transfer target is the leader", () => successor.raft.status().role === "leader", 60_000, 5);
+    await put(successor, "moving", "2");
 
     assert.equal((await waiting).value?.value, "2");
   });
 
-  it("take a write at the old leader while it hands over", async () => {
+  it("accepts a write on the old leader during a transfer", async () => {
     const { leader } = cluster;
     const handedOver = leader.raft.transferLeadership();
     assert.equal(await put(leader, "meanwhile", "1"), true);
     await handedOver;
   });
 
-  it("restore a snapshot on all of them, with indexes that go on growing", async () => {
+  it("restores a snapshot on all servers with monotonic indexes", async () => {
     await put(cluster.leader, "kept", "in the snapshot");
     const { chunks } = await follower().backend.saveSnapshot({ options: READ });
     const bytes: Uint8Array[] = [];
@@ -148,7 +148,7 @@ describe("Three servers", () => {
     await follower().backend.restoreSnapshot({ options: WRITE, body: streamOf(bytes) });
 
     for (const node of cluster.nodes) {
-      await until(`${node.name} has it`, async () => (await get(node, "kept", { consistency: "stale" })).value?.value === "in the snapshot");
+      await until(`${node.name} has the restored value`, async () => (await get(node, "kept", { consistency: "stale" })).value?.value === "in the snapshot");
       assert.equal((await get(node, "added", { consistency: "stale" })).value, undefined);
     }
     await put(follower(), "later", "1");
@@ -157,7 +157,7 @@ describe("Three servers", () => {
     assert.equal((await get(follower(), "kept")).value?.value, "in the snapshot");
   });
 
-  it("go on without the leader: nothing is lost, and a new one answers", async () => {
+  it("keeps its data and elects a new leader after the leader stops", async () => {
     await put(cluster.leader, "survivor", "1");
     const old = cluster.leader;
     await cluster.stop(old);
@@ -168,10 +168,10 @@ describe("Three servers", () => {
     assert.equal(await put(node, "afterwards", "1"), true);
   });
 
-  it("answer `No cluster leader` without a quorum, but stale reads all the same", async () => {
+  it("fails with No cluster leader without a quorum but still serves stale reads", async () => {
     const last = follower();
     await cluster.stop(cluster.leader);
-    await until("nobody leads", () => last.raft.status().leader === undefined, 60_000, 10);
+    await until("there is no leader", () => last.raft.status().leader === undefined, 60_000, 10);
 
     await assert.rejects(put(last, "x", "1"), { code: "no-leader", message: "No cluster leader" });
     await assert.rejects(get(last, "survivor"), { message: "No cluster leader" });
@@ -182,8 +182,8 @@ describe("Three servers", () => {
   });
 });
 
-describe("The operator's orders", () => {
-  it("remove a server, whose node leaves the catalog, and add it anew", async () => {
+describe("operator Raft commands", () => {
+  it("removes a server from Raft and the catalog, and adds it again", async () => {
     await using cluster = await TestCluster.start(3);
     const victim = cluster.followers[0];
     assert.ok(victim !== undefined);
@@ -192,18 +192,18 @@ describe("The operator's orders", () => {
     await cluster.stop(victim);
 
     assert.equal((await cluster.leader.backend.call("Status.Peers", { datacenter: "" })).length, 2);
-    await until("its node is gone", async () => {
+    await until("its node is deregistered", async () => {
       const { value } = await cluster.leader.backend.call("Catalog.Nodes", { nodeMeta: {}, near: "", options: READ });
       return !value.some((node) => node.node === victim.name);
     });
     const again = await cluster.add(Number(victim.name.slice(1)));
     const added = await cluster.leader.backend.call("Operator.RaftAddPeer", { address: again.rpcAddress, options: WRITE });
     assert.equal(added.id, victim.id);
-    await cluster.promoted(3);
+    await cluster.waitForVoters(3);
     await put(again, "back", "1");
   });
 
-  it("refuse to add a server that has a log of its own, and one that is not there", async () => {
+  it("rejects adding a server that has its own log or is unreachable", async () => {
     await using cluster = await TestCluster.start(1);
     await using other = await TestCluster.start(1, { nodeId: "00000000-0000-4000-8000-0000000000ff", nodeName: "other" });
     const add = async (address: string) => cluster.leader.backend.call("Operator.RaftAddPeer", { address, options: WRITE });

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { maxSharedReads } from "../../../src/server/limits.ts";
+import { MAX_SHARED_READS } from "../../../src/server/limits.ts";
 import { SharedReads } from "../../../src/server/shared-reads.ts";
 import { WatchSet } from "../../../src/server/state/index.ts";
 import { READ } from "./cluster.ts";
-import { Bench } from "./state/harness.ts";
+import { StoreHarness } from "./state/harness.ts";
 
 const BLOCKING = { ...READ, minIndex: 1 };
 
-function bench() {
-  const state = new Bench();
+function setUp() {
+  const state = new StoreHarness();
   state.node();
   state.service("web");
   const shared = new SharedReads(state.store);
@@ -26,15 +26,15 @@ function bench() {
 
 describe("SharedReads", () => {
   it("counts large requests towards its limit", () => {
-    const { of, reads } = bench();
+    const { of, reads } = setUp();
     of("web")();
     for (let index = 0; index < 100; index++) of(String(index).padEnd(256 * 1024))();
     of("web")();
     assert.equal(reads(), 102);
   });
 
-  it("reads once for all that wait for the same, as long as nothing has changed", () => {
-    const { state, of, reads } = bench();
+  it("reads once for identical requests until the catalog changes", () => {
+    const { state, of, reads } = setUp();
     const first = of("web")();
 
     assert.equal(of("web")(), first);
@@ -42,13 +42,13 @@ describe("SharedReads", () => {
     of("db")();
     assert.equal(reads(), 2);
     state.set("anything");
-    assert.equal(of("web")(), first, "a key is not in the catalog");
+    assert.equal(of("web")(), first, "a KV write does not invalidate the cache");
     state.check("c", { serviceId: "web" });
     assert.notEqual(of("web")(), first);
   });
 
-  it("wakes everybody who shares a reading", () => {
-    const { state, of } = bench();
+  it("wakes every watcher of a shared result", () => {
+    const { state, of } = setUp();
     const woken: string[] = [];
     for (const name of ["a", "b"]) {
       const watch = new WatchSet();
@@ -60,16 +60,16 @@ describe("SharedReads", () => {
     assert.deepEqual(woken, ["a", "b"]);
   });
 
-  it("shares with reads that do not wait, and holds no more than it may", () => {
-    const { of, reads } = bench();
+  it("shares results with non-blocking reads and evicts at the entry limit", () => {
+    const { of, reads } = setUp();
     of("web", READ)();
     of("web")();
     assert.equal(reads(), 1);
 
-    for (let at = 0; at < maxSharedReads; at++) of(`s${at}`)();
+    for (let at = 0; at < MAX_SHARED_READS; at++) of(`s${at}`)();
     of("s1")();
-    assert.equal(reads(), 1 + maxSharedReads);
+    assert.equal(reads(), 1 + MAX_SHARED_READS);
     of("web")();
-    assert.equal(reads(), 1 + maxSharedReads + 1);
+    assert.equal(reads(), 1 + MAX_SHARED_READS + 1);
   });
 });

@@ -8,14 +8,14 @@ import { READ, TestCluster, WRITE } from "./cluster.ts";
 
 const key = utf8ToByteString;
 
-describe("A server alone", () => {
+describe("a single server", () => {
   let cluster: TestCluster;
   let node: RunningNode;
 
   before(async () => {
     cluster = await TestCluster.start(1);
     node = cluster.leader;
-    await until("it is in the catalog", async () => (await node.backend.call("Health.Node", { node: "s1", options: READ })).value.length > 0, 60_000, 5);
+    await until("the server is in the catalog", async () => (await node.backend.call("Health.Node", { node: "s1", options: READ })).value.length > 0, 60_000, 5);
   });
   after(() => cluster[Symbol.asyncDispose]());
 
@@ -43,7 +43,7 @@ describe("A server alone", () => {
     assert.equal(await lock("restored lock", holder), true);
   });
 
-  it("reads what it wrote, in every consistency mode", async () => {
+  it("reads its own writes in every consistency mode", async () => {
     assert.equal(await put("a", "1"), true);
 
     for (const consistency of ["default", "consistent", "stale"] as const) {
@@ -53,15 +53,15 @@ describe("A server alone", () => {
     }
   });
 
-  it("tells what happens as it happens, and how an entry is committed", async () => {
+  it("streams journal events and traces a log entry", async () => {
     const asked = { journal: "", limit: 10, kinds: ["key"], key: key("news"), values: true, options: WRITE } as const;
     const { last } = await node.backend.call("Journal.Read", { ...asked, after: 0, waitMs: 0 });
-    const news = node.backend.call("Journal.Read", { ...asked, after: last, waitMs: 10_000 });
+    const pendingRead = node.backend.call("Journal.Read", { ...asked, after: last, waitMs: 10_000 });
     const trace = node.backend.call("Operator.RaftTrace", { waitMs: 10_000, options: WRITE });
     await put("other", "0");
     await put("news", "1");
 
-    const [event] = (await news).events;
+    const [event] = (await pendingRead).events;
     assert.deepEqual(event?.what.kind === "key" && [event.what.key, event.what.change, event.what.value], ["news", "set", "1"]);
     const { committedMs = -1, appliedMs = -1, followers = [] } = (await trace) ?? {};
     assert.ok(0 <= committedMs && committedMs <= appliedMs);
@@ -71,65 +71,66 @@ describe("A server alone", () => {
   it("wakes a blocking query when its key changes, and not for another key", async () => {
     await put("watched", "1");
     const { meta } = await get("watched");
-    let answered = false;
-    const waiting = get("watched", { minIndex: meta.index, maxWaitMs: 10_000 }).then((answer) => {
-      answered = true;
-      return answer;
+    let completed = false;
+    const waiting = get("watched", { minIndex: meta.index, maxWaitMs: 10_000 }).then((response) => {
+      completed = true;
+      return response;
     });
 
     await put("other", "1");
     await put("other", "2");
-    assert.equal(answered, false);
+    assert.equal(completed, false);
     await put("watched", "2");
 
-    const answer = await waiting;
-    assert.equal(answer.value?.value, "2");
-    assert.ok(answer.meta.index > meta.index);
+    const response = await waiting;
+    assert.equal(response.value?.value, "2");
+    assert.ok(response.meta.index > meta.index);
   });
 
-  it("answers a blocking query at its deadline with the index unchanged, spread by a sixteenth at most", async () => {
+  it("returns a blocking query at its deadline with an unchanged index", async () => {
     await put("quiet", "1");
     const { meta } = await get("quiet");
     const began = performance.now();
 
-    const answer = await get("quiet", { minIndex: meta.index, maxWaitMs: 160 });
+    const response = await get("quiet", { minIndex: meta.index, maxWaitMs: 160 });
 
     const tookMs = performance.now() - began;
-    assert.equal(answer.meta.index, meta.index);
-    assert.ok(tookMs >= 159, `${tookMs} ms`); // how much later is for a benchmark: a loaded machine is late
+    assert.equal(response.meta.index, meta.index);
+    // no upper bound, because a busy machine can be arbitrarily late
+    assert.ok(tookMs >= 159, `${tookMs} ms`);
   });
 
-  it("frees a blocking query whose client has gone", async () => {
+  it("releases a blocking query when its client cancels", async () => {
     await put("left", "1");
     const { meta } = await get("left");
     let cancel: (() => void) | undefined;
     const waiting = get("left", { minIndex: meta.index, maxWaitMs: 60_000 }, (run) => {
       cancel = run;
     });
-    const refused = assert.rejects(waiting, { code: "unavailable" });
-    await until("it can be ended", () => cancel !== undefined);
+    const rejected = assert.rejects(waiting, { code: "unavailable" });
+    await until("the query can be cancelled", () => cancel !== undefined);
 
     cancel?.();
 
-    await refused;
+    await rejected;
   });
 
   it("keeps ten thousand blocking queries waiting and wakes them all with one write", async () => {
     await put("herd", "1");
     const { meta } = await get("herd");
     const waiting = Array.from({ length: 10_000 }, () => get("herd", { minIndex: meta.index, maxWaitMs: 60_000 }));
-    let answered = 0;
-    for (const one of waiting) void one.then(() => answered++);
-    await put("elsewhere", "1"); // what was asked before this write is answered has been looked at
-    assert.equal(answered, 0);
+    let completed = 0;
+    for (const one of waiting) void one.then(() => completed++);
+    await put("elsewhere", "1"); // once this write returns, all earlier queries have been evaluated
+    assert.equal(completed, 0);
 
     await put("herd", "2");
-    const answers = await Promise.all(waiting);
+    const responses = await Promise.all(waiting);
 
-    assert.ok(answers.every((answer) => answer.value?.value === "2"));
+    assert.ok(responses.every((response) => response.value?.value === "2"));
   });
 
-  it("registers itself as Consul's server does", async () => {
+  it("registers itself in the catalog like a Consul server", async () => {
     const { value: nodes } = await node.backend.call("Catalog.Nodes", { nodeMeta: {}, near: "", options: READ });
     const { value: services } = await node.backend.call("Catalog.ServiceNodes", {
       service: "consul",
@@ -154,27 +155,28 @@ describe("A server alone", () => {
     });
   });
 
-  it("refuses another datacenter, a bad TTL and a bad behaviour with Consul's texts", async () => {
+  it("rejects an unknown datacenter, an invalid TTL and an invalid behavior with Consul's messages", async () => {
     await assert.rejects(get("a", { datacenter: "nowhere" }), { code: "unknown-datacenter", message: "No path to datacenter" });
     await assert.rejects(session({ ttl: "50ms" }), { message: "Invalid Session TTL '50000000', must be between [200ms=24h0m0s]" });
     await assert.rejects(session({ ttl: "abc" }), { message: `Session TTL 'abc' invalid: time: invalid duration "abc"` });
     await assert.rejects(session({ behavior: "explode" }), { message: "Invalid Behavior setting 'explode'" });
   });
 
-  it("ends a session after its TTL and not while it is renewed, and frees its lock", async () => {
+  it("keeps a renewed session alive, then expires it and releases its lock", async () => {
     const ttlMs = 1_000;
     const id = await session({ ttl: `${ttlMs}ms` });
     assert.equal(await lock("ttl", id), true);
-    // Renewed for longer than it would live otherwise. Only a machine that stood still for a whole TTL may have ended it before.
+    // Renew for longer than the session would otherwise live. It may expire early only if the
+    // machine stalls for a whole TTL.
     let began = performance.now();
     for (const end = began + 2.2 * ttlMs; performance.now() < end; ) {
       await sleep(ttlMs / 5);
       const asked = performance.now();
       if ((await node.backend.call("Session.Renew", { id, options: WRITE })) !== undefined) began = asked;
-      else assert.ok(performance.now() - began >= ttlMs, "it lives on while it is renewed");
+      else assert.ok(performance.now() - began >= ttlMs, "the session expired despite renewals");
     }
 
-    await until("the session has ended", async () => (await node.backend.call("Session.Get", { id, options: READ })).value === undefined);
+    await until("the session has expired", async () => (await node.backend.call("Session.Get", { id, options: READ })).value === undefined);
 
     const tookMs = performance.now() - began;
     assert.ok(tookMs >= ttlMs, `${tookMs} ms`);
@@ -182,19 +184,19 @@ describe("A server alone", () => {
     assert.equal(await node.backend.call("Session.Renew", { id, options: WRITE }), undefined);
   });
 
-  it("gives sessions time to be renewed after the server stood still, and ends those that are not", async () => {
-    const [kept, dead] = [await session({ ttl: "300ms" }), await session({ ttl: "300ms" })];
-    for (const end = performance.now() + 1_500; performance.now() < end; ); // nothing else runs meanwhile
+  it("extends sessions after a server stall and expires those that are not renewed", async () => {
+    const [renewed, dead] = [await session({ ttl: "300ms" }), await session({ ttl: "300ms" })];
+    for (const end = performance.now() + 1_500; performance.now() < end; ); // block the event loop
     await sleep(100);
-    assert.notEqual(await node.backend.call("Session.Renew", { id: kept, options: WRITE }), undefined);
-    await until("the dead session has ended", async () => (await node.backend.call("Session.Get", { id: dead, options: READ })).value === undefined);
+    assert.notEqual(await node.backend.call("Session.Renew", { id: renewed, options: WRITE }), undefined);
+    await until("the unrenewed session has expired", async () => (await node.backend.call("Session.Get", { id: dead, options: READ })).value === undefined);
   });
 
-  it("frees the lock of a dead holder in time while other holders end all along", async () => {
+  it("expires a lock holder on time while other sessions are continuously destroyed", async () => {
     const dead = await session({ ttl: "300ms" });
     assert.equal(await lock("leader", dead), true);
 
-    await until("the dead session has ended", async () => {
+    await until("the unrenewed session has expired", async () => {
       const other = await session({ lockDelayNs: 1_000_000 });
       await lock(`job ${other}`, other);
       await node.backend.call("Session.Destroy", { id: other, options: WRITE });
@@ -204,12 +206,12 @@ describe("A server alone", () => {
     assert.equal((await get("leader")).value?.session, "");
   });
 
-  it("gives a lock to one of those who try at once, and has no entry in the log for the others", async () => {
+  it("grants a contended lock to one session and writes no log entries for the others", async () => {
     const sessions = await Promise.all(Array.from({ length: 8 }, () => session()));
 
     let round = 0;
-    // the server writes now and then by itself
-    await until("there is one entry more", async () => {
+    // Retry, because the server occasionally writes entries of its own.
+    await until("a round appends exactly one entry", async () => {
       const before = node.raft.status().lastLogIndex;
       const name = `raced-${round++}`;
       const locked = await Promise.all(sessions.map((id) => lock(name, id)));
@@ -218,22 +220,22 @@ describe("A server alone", () => {
     });
   });
 
-  it("tells those who wait for a lock of its release before the one who gives it back", async () => {
+  it("notifies lock waiters of a release before responding to the holder", async () => {
     const holder = await session();
     await lock("turns", holder);
     const { meta } = await get("turns");
-    const heard: string[] = [];
-    const waiting = get("turns", { minIndex: meta.index, maxWaitMs: 10_000 }).then(() => heard.push("waiter"));
+    const order: string[] = [];
+    const waiting = get("turns", { minIndex: meta.index, maxWaitMs: 10_000 }).then(() => order.push("waiter"));
     const unlock = { verb: "unlock", key: key("turns"), value: Buffer.from(""), flags: 0n, session: holder } as const;
 
     await node.backend.call("KV.Apply", { write: unlock, options: WRITE });
-    heard.push("holder");
+    order.push("holder");
     await waiting;
 
-    assert.deepEqual(heard, ["waiter", "holder"]);
+    assert.deepEqual(order, ["waiter", "holder"]);
   });
 
-  it("holds a key under lock-delay after its session was destroyed, also against a transaction", async () => {
+  it("enforces lock-delay after a session is destroyed, including in transactions", async () => {
     const first = await session({ lockDelayNs: 60_000_000_000 });
     const second = await session();
     assert.equal(await lock("delayed", first), true);
@@ -241,17 +243,17 @@ describe("A server alone", () => {
 
     assert.equal(await lock("delayed", second), false);
     const op = { kind: "kv", op: { verb: "lock", key: key("delayed"), value: Buffer.from("x"), flags: 0n, session: second } } as const;
-    const refused = await node.backend.call("Txn.Apply", { ops: [op], options: WRITE });
-    assert.deepEqual(refused, { results: [], errors: [{ opIndex: 0, what: `failed to lock key "delayed" due to lock delay` }] });
+    const rejected = await node.backend.call("Txn.Apply", { ops: [op], options: WRITE });
+    assert.deepEqual(rejected, { results: [], errors: [{ opIndex: 0, what: `failed to lock key "delayed" due to lock delay` }] });
     assert.equal(await put("delayed", "a plain write passes"), true);
 
     const third = await session({ lockDelayNs: 100_000_000 });
     assert.equal(await lock("delayed a little", third), true);
     await node.backend.call("Session.Destroy", { id: third, options: WRITE });
-    await until("the delay is over", () => lock("delayed a little", second));
+    await until("the lock delay has ended", () => lock("delayed a little", second));
   });
 
-  it("tells its raft configuration and refuses to remove who is not there", async () => {
+  it("reports its Raft configuration and rejects removing an unknown peer", async () => {
     const { servers } = await node.backend.call("Operator.RaftConfiguration", { options: READ });
     assert.deepEqual(servers, [{ id: node.id, node: "s1", address: node.rpcAddress, leader: true, protocolVersion: "3", voter: true }]);
 
@@ -260,7 +262,7 @@ describe("A server alone", () => {
     await assert.rejects(remove("", ""), { message: `id "" was not found in the Raft configuration` });
   });
 
-  it("keeps autopilot's settings, with check-and-set", async () => {
+  it("updates the autopilot configuration with check-and-set", async () => {
     const { createIndex: _created, modifyIndex, ...config } = await node.backend.call("Operator.AutopilotGetConfig", { options: READ });
     const set = (cas: number | undefined, minQuorum: number) =>
       node.backend.call("Operator.AutopilotSetConfig", { config: { ...config, minQuorum }, cas, options: WRITE });
@@ -270,16 +272,16 @@ describe("A server alone", () => {
     assert.equal((await node.backend.call("Operator.AutopilotGetConfig", { options: READ })).minQuorum, 2);
   });
 
-  it("is healthy by its own account", async () => {
-    const health = await until("autopilot has looked", async () => {
-      const answer = await node.backend.call("Operator.AutopilotHealth", { options: READ });
-      return answer.healthy ? answer : undefined;
+  it("reports itself as healthy", async () => {
+    const health = await until("autopilot reports a healthy cluster", async () => {
+      const response = await node.backend.call("Operator.AutopilotHealth", { options: READ });
+      return response.healthy ? response : undefined;
     });
 
     assert.deepEqual([health.failureTolerance, health.servers[0]?.name, health.servers[0]?.serfStatus, health.servers[0]?.leader], [0, "s1", "alive", true]);
   });
 
-  it("answers a malformed session id with Consul's text", async () => {
+  it("rejects a malformed session ID with Consul's message", async () => {
     await assert.rejects(async () => node.backend.call("Session.Destroy", { id: "not-a-uuid", options: WRITE }), {
       message: "failed session lookup: index error: UUID must be 36 characters",
     });

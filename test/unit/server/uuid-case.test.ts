@@ -3,7 +3,7 @@ import { after, before, describe, it } from "node:test";
 import { utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
 import type { AclTable, AclWrite, Backend } from "../../../src/model/index.ts";
 import { until } from "../../support/until.ts";
-import { configOf, READ, TestCluster, WRITE } from "./cluster.ts";
+import { createServerConfig, READ, TestCluster, WRITE } from "./cluster.ts";
 
 const TOKEN = "5ec4e700-9a3b-4c7d-8e1f-00c0ffee0001";
 const read = { ...READ, token: TOKEN };
@@ -36,7 +36,7 @@ describe("a UUID in upper case", () => {
   let backend: Backend;
 
   before(async () => {
-    const { access } = configOf(1);
+    const { access } = createServerConfig(1);
     cluster = await TestCluster.start(1, { access: { ...access, enabled: true, tokens: { ...access.tokens, master: TOKEN } } });
     backend = cluster.leader.backend;
     await until("the node is registered", async () => (await backend.call("Health.Node", { node: "s1", options: read })).value.length > 0);

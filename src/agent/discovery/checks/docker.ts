@@ -1,4 +1,4 @@
-import { type EngineAddress, engineOf, unframed } from "../../../lib/docker-client/index.ts";
+import { type EngineAddress, parseDockerHost, stripFrameHeaders } from "../../../lib/docker-client/index.ts";
 import type { KeptOutput, WebAnswer, WebClient, WebRequest } from "../../../lib/platform/index.ts";
 import { formatDurationMs } from "../../../lib/util/duration.ts";
 import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
@@ -30,7 +30,7 @@ async function run(
   const container = definition.dockerContainerId;
   const shell = definition.shell === "" ? [] : [definition.shell, "-c"];
   const timeoutMs = definition.timeoutMs > 0 ? definition.timeoutMs : PROGRAM_CHECK_TIMEOUT_MS;
-  const engine = new ExecClient(web, engineOf(dockerHost), { timeoutMs, signal });
+  const engine = new ExecClient(web, parseDockerHost(dockerHost), { timeoutMs, signal });
   if (last.id !== undefined && (await engine.runs(last.id))) {
     return { status: "critical", output: `Timed out (${formatDurationMs(timeoutMs)}) running check: its program still runs in container ${container}` };
   }
@@ -45,7 +45,7 @@ async function run(
   const stream = await engine.ask(`start ${what}`, "POST", `/exec/${id}/start`, { Detach: false, Tty: false });
   const { ExitCode: exitCode, Running: running } = await engine.json(`inspect ${what}`, "GET", `/exec/${id}/json`);
   if (running !== true) last.id = undefined;
-  const output = programOutput(tail(unframed(stream.kept), outputMaxBytes));
+  const output = programOutput(tail(stripFrameHeaders(stream.kept), outputMaxBytes));
   return { status: statusOf(typeof exitCode === "number" ? exitCode : undefined), output };
 }
 

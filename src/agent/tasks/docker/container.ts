@@ -1,42 +1,45 @@
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import type { ContainerSpec, Mount, PortConfig, TaskRow } from "../../../model/index.ts";
-import { taskLabels } from "../names.ts";
-import type { Attachments } from "./networks.ts";
+import { taskLabels } from "../labels.ts";
+import type { ContainerNetworkConfig } from "./networks.ts";
 
-/** The body of `POST /containers/create` for a task. Its specification is filled in already: no templates in it. */
-export function containerOf(
+/**
+ * Builds the body of `POST /containers/create` for a task. Templates in the spec must already be
+ * expanded.
+ */
+export function buildContainerConfig(
   task: TaskRow,
-  { spec, binds, attachments }: { readonly spec: ContainerSpec; readonly binds: readonly JsonObject[]; readonly attachments: Attachments },
+  { spec, binds, attachments }: { readonly spec: ContainerSpec; readonly binds: readonly JsonObject[]; readonly attachments: ContainerNetworkConfig },
 ): JsonObject {
   const command = spec.Command ?? [];
   const args = spec.Args ?? [];
-  // What is published on all nodes gets a port of this node that the engine chooses: agents reach the task there.
+  // Ingress ports get an ephemeral host port, through which agents forward traffic to the task.
   const ports = task.ports.map((port) => (port.PublishMode === "host" ? port : { ...port, PublishedPort: 0 }));
   return {
     Image: spec.Image ?? "",
     Labels: { ...spec.Labels, ...taskLabels(task) },
     Env: [...(spec.Env ?? []), ...resourceEnv(task)],
     ...(command.length === 0 ? (args.length === 0 ? {} : { Cmd: args }) : { Entrypoint: command, Cmd: args }),
-    ...given({ Hostname: spec.Hostname, User: spec.User, WorkingDir: spec.Dir, StopSignal: spec.StopSignal, Tty: spec.TTY, OpenStdin: spec.OpenStdin }),
+    ...omitUndefined({ Hostname: spec.Hostname, User: spec.User, WorkingDir: spec.Dir, StopSignal: spec.StopSignal, Tty: spec.TTY, OpenStdin: spec.OpenStdin }),
     ...(spec.Healthcheck === undefined ? {} : { Healthcheck: { ...spec.Healthcheck } }),
     ExposedPorts: Object.fromEntries(ports.map((port) => [portName(port), {}])),
     HostConfig: {
-      ...hostConfig(task, spec),
+      ...buildHostConfig(task, spec),
       ...(attachments.nameServers === undefined ? {} : { Dns: attachments.nameServers }),
       ...(attachments.mode === undefined ? {} : { NetworkMode: attachments.mode }),
-      PortBindings: bindings(ports),
-      Mounts: [...(spec.Mounts ?? []).map(mountOf), ...binds],
+      PortBindings: buildPortBindings(ports),
+      Mounts: [...(spec.Mounts ?? []).map(toEngineMount), ...binds],
     },
-    // Older engines take one network here; the others are connected afterwards.
+    // Older engines accept only one network at creation. The others are connected afterwards.
     NetworkingConfig: { EndpointsConfig: Object.fromEntries(attachments.endpoints.slice(0, 1)) },
   };
 }
 
-function hostConfig(task: TaskRow, spec: ContainerSpec): JsonObject {
+function buildHostConfig(task: TaskRow, spec: ContainerSpec): JsonObject {
   const limits = task.spec.Resources?.Limits;
   const dns = spec.DNSConfig ?? {};
   const log = task.spec.LogDriver;
-  return given({
+  return omitUndefined({
     GroupAdd: spec.Groups,
     ReadonlyRootfs: spec.ReadOnly,
     Isolation: spec.Isolation,
@@ -56,18 +59,18 @@ function hostConfig(task: TaskRow, spec: ContainerSpec): JsonObject {
   });
 }
 
-/** Without the members that are not there. */
-function given(members: Readonly<Record<string, JsonValue | undefined>>): JsonObject {
-  return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined));
+/** Omits fields whose value is `undefined`. */
+function omitUndefined(fields: Readonly<Record<string, JsonValue | undefined>>): JsonObject {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 }
 
-/** Swarm has lines of `/etc/hosts`, the engine `name:address`. */
+/** Converts Swarm's `/etc/hosts` line format to the engine's `name:address`. */
 function extraHost(line: string): readonly string[] {
   const [address, name] = line.trim().split(/\s+/);
   return address === undefined || name === undefined ? [] : [`${name}:${address}`];
 }
 
-function mountOf(mount: Mount): JsonObject {
+function toEngineMount(mount: Mount): JsonObject {
   return JSON.parse(JSON.stringify(mount)) as JsonObject;
 }
 
@@ -75,7 +78,7 @@ export function portName({ TargetPort, Protocol }: PortConfig): string {
   return `${TargetPort ?? 0}/${Protocol ?? "tcp"}`;
 }
 
-function bindings(ports: readonly PortConfig[]): JsonObject {
+function buildPortBindings(ports: readonly PortConfig[]): JsonObject {
   const byTarget = new Map<string, JsonObject[]>();
   for (const port of ports) {
     const name = portName(port);
@@ -84,7 +87,7 @@ function bindings(ports: readonly PortConfig[]): JsonObject {
   return Object.fromEntries(byTarget);
 }
 
-/** Generic resources reach the process by its environment, as `DOCKER_RESOURCE_KIND=value,value`. */
+/** Exposes generic resources as environment variables: `DOCKER_RESOURCE_KIND=value,value`. */
 export function resourceEnv({ genericResources }: TaskRow): readonly string[] {
   const byKind = new Map<string, string[]>();
   for (const { NamedResourceSpec: named, DiscreteResourceSpec: discrete } of genericResources) {

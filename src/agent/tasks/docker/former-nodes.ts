@@ -1,12 +1,12 @@
-import { type Engine, EngineFault } from "../../../lib/docker-client/index.ts";
+import { type Engine, DockerApiError } from "../../../lib/docker-client/index.ts";
 import type { Files, Logger, PrivateFiles } from "../../../lib/platform/index.ts";
 import { passBugs } from "../../../lib/util/assert.ts";
 import { messageOf } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { isSwarmId } from "../../../model/index.ts";
-import { isPassing } from "../fault.ts";
-import { LABEL_NODE_ID } from "../names.ts";
-import { isSandbox, objectIn } from "./inspected.ts";
+import { isTransient } from "../errors.ts";
+import { LABEL_NODE_ID } from "../labels.ts";
+import { isSandbox, getObjectField } from "./container-state.ts";
 import { findTaskId } from "./ownership.ts";
 
 export interface FormerNodesOptions {
@@ -38,7 +38,7 @@ export class FormerNodes {
   removeContainers(): Promise<void> {
     this.#removal ??= this.#removeAll().catch((error: unknown) => {
       passBugs(error);
-      if (isPassing(error)) {
+      if (isTransient(error)) {
         this.#removal = undefined;
         throw error;
       }
@@ -50,7 +50,7 @@ export class FormerNodes {
   /** Records that the current node belongs to this agent. */
   async recordOwner(): Promise<void> {
     const { platform, nodeId, owner } = this.#options;
-    const directory = await this.#directoryOf(nodeId);
+    const directory = await this.#getNodeDirectory(nodeId);
     if (directory !== undefined) await platform.privateFiles.write(`${directory}/owner`, Buffer.from(owner), { mode: 0o600, uid: -1, gid: -1 });
   }
 
@@ -60,10 +60,10 @@ export class FormerNodes {
     const listed = await engine.list({ method: "GET", path: `/containers/json?all=1&filters=${filters}` });
     await this.recordOwner();
     const containers = listed.filter(isJsonObject);
-    for (const formerId of new Set(containers.map(nodeIdOf))) {
-      const directory = formerId === nodeId || !isSwarmId(formerId) ? undefined : await this.#directoryOf(formerId);
+    for (const formerId of new Set(containers.map(getNodeId))) {
+      const directory = formerId === nodeId || !isSwarmId(formerId) ? undefined : await this.#getNodeDirectory(formerId);
       if (directory === undefined || (await platform.files.read(`${directory}/owner`))?.toString() !== owner) continue;
-      const orphans = containers.filter((container) => nodeIdOf(container) === formerId);
+      const orphans = containers.filter((container) => getNodeId(container) === formerId);
       logger.info("Removing the containers of a former node of this agent", { node: formerId, containers: orphans.length });
       await Promise.all(orphans.map((container) => this.#remove(container)));
       await platform.privateFiles.remove(directory);
@@ -76,16 +76,16 @@ export class FormerNodes {
     const id = String(container["Id"]);
     // The forced removal covers a stop that fails.
     await engine.call({ method: "POST", path: `/containers/${id}/stop` });
-    await engine.ask({ method: "DELETE", path: `/containers/${id}?force=1&v=1` }).catch((error: unknown) => {
-      if (!(error instanceof EngineFault && (error.status === 404 || error.status === 409))) throw error;
+    await engine.request({ method: "DELETE", path: `/containers/${id}?force=1&v=1` }).catch((error: unknown) => {
+      if (!(error instanceof DockerApiError && (error.status === 404 || error.status === 409))) throw error;
     });
   }
 
-  #directoryOf(nodeId: string): Promise<string | undefined> {
+  #getNodeDirectory(nodeId: string): Promise<string | undefined> {
     return this.#options.platform.privateFiles.memoryFolder(`kvorum-${nodeId}`);
   }
 }
 
-function nodeIdOf(container: JsonObject): string {
-  return String(objectIn(container, "Labels")[LABEL_NODE_ID]);
+function getNodeId(container: JsonObject): string {
+  return String(getObjectField(container, "Labels")[LABEL_NODE_ID]);
 }

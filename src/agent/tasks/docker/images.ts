@@ -1,4 +1,4 @@
-import { type Engine, EngineFault } from "../../../lib/docker-client/index.ts";
+import { type Engine, DockerApiError } from "../../../lib/docker-client/index.ts";
 import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
 import { unlessAborted } from "../../../lib/util/abort.ts";
 import { passBugs } from "../../../lib/util/assert.ts";
@@ -6,10 +6,10 @@ import { messageOf } from "../../../lib/util/errors.ts";
 import { isJsonObject } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import type { TaskRow } from "../../../model/index.ts";
-import { isPassing } from "../fault.ts";
+import { isTransient } from "../errors.ts";
 import { PULL_TIMEOUT_MS, REGISTRY_BACKOFF_MS, REGISTRY_TIMEOUT_MS } from "../limits.ts";
 
-export interface ImagesOptions {
+export interface ImagePullerOptions {
   readonly engine: Engine;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -23,14 +23,14 @@ interface Pull {
 }
 
 /** Pulls the image of each task, so that a tag runs whatever the registry currently serves. */
-export class Images {
-  readonly #options: ImagesOptions;
+export class ImagePuller {
+  readonly #options: ImagePullerOptions;
   /** Pulls in progress, shared by tasks of the same service version. */
   readonly #pulls = new Map<string, Pull>();
   /** By registry: the time until which tasks with a local image do not wait for that registry. */
   readonly #unresponsiveUntil = new Map<string, number>();
 
-  constructor(options: ImagesOptions) {
+  constructor(options: ImagePullerOptions) {
     this.#options = options;
   }
 
@@ -45,10 +45,10 @@ export class Images {
     const isLocal = inspected.status === 200;
     if (isLocal && isPinned(image)) return undefined;
     const pull = this.#startPull(task, image);
-    const error = await unlessAborted(isLocal ? this.#resultOrTimeout(pull, registryOf(image)) : pull.result, signal);
+    const error = await unlessAborted(isLocal ? this.#resultOrTimeout(pull, getRegistryHost(image)) : pull.result, signal);
     if (error === undefined) return undefined;
     // A status code comes from the registry; any other transient error comes from the engine.
-    if (isPassing(error) && !(isLocal && error instanceof EngineFault)) throw error;
+    if (isTransient(error) && !(isLocal && error instanceof DockerApiError)) throw error;
     logger.warn(isLocal ? "Cannot pull an image; using the local copy" : "Cannot pull an image", { image, error: error.message });
     return isLocal ? undefined : error;
   }
@@ -75,7 +75,7 @@ export class Images {
     const onResponse = (status: number): void => {
       if (status >= 400) return;
       pull.hasStarted = true;
-      this.#unresponsiveUntil.delete(registryOf(image));
+      this.#unresponsiveUntil.delete(getRegistryHost(image));
     };
     const result = this.#pull(image, spec.ContainerSpec?.PullOptions?.RegistryAuth ?? "", onResponse)
       .then(
@@ -93,14 +93,15 @@ export class Images {
 
   /** `auth` is the value of `X-Registry-Auth`, or empty. Rejects with the registry's error. */
   async #pull(image: string, auth: string, onResponse: (status: number) => void): Promise<void> {
-    const { name, tag } = parts(image);
+    const { name, tag } = splitImageReference(image);
     const query = new URLSearchParams({ fromImage: name, tag });
-    const headers = auth === "" ? {} : { "X-Registry-Auth": padded(auth) };
-    const answer = await this.#options.engine.ask({ method: "POST", path: `/images/create?${query}`, headers, onResponse, timeoutMs: PULL_TIMEOUT_MS });
-    // The status was sent before the work began: a failure stands in the last lines.
-    for (const line of answer.body.toString("utf8").trim().split("\n").slice(-2)) {
-      const said = line === "" ? undefined : parseJson(line);
-      if (isJsonObject(said) && typeof said["error"] === "string") throw new EngineFault(500, said["error"]);
+    const headers = auth === "" ? {} : { "X-Registry-Auth": padBase64(auth) };
+    const response = await this.#options.engine.request({ method: "POST", path: `/images/create?${query}`, headers, onResponse, timeoutMs: PULL_TIMEOUT_MS });
+    // The status code is sent before the pull starts, so errors appear in the last lines of the
+    // body.
+    for (const line of response.body.toString("utf8").trim().split("\n").slice(-2)) {
+      const message = line === "" ? undefined : parseJson(line);
+      if (isJsonObject(message) && typeof message["error"] === "string") throw new DockerApiError(500, message["error"]);
     }
   }
 }
@@ -111,18 +112,21 @@ function isPinned(image: string): boolean {
 }
 
 /** Returns the registry of an image. A first component is a host only if it looks like one. */
-function registryOf(image: string): string {
+function getRegistryHost(image: string): string {
   return /^([^/]*[.:][^/]*|localhost)\//.exec(image)?.[1] ?? "docker.io";
 }
 
-/** Older engines take credentials without the padding of base 64 for none. */
-function padded(auth: string): string {
+/** Adds base64 padding, because older engines ignore unpadded credentials. */
+function padBase64(auth: string): string {
   const bare = auth.replace(/=+$/, "");
   return bare.padEnd(Math.ceil(bare.length / 4) * 4, "=");
 }
 
-/** The tag, or the digest, apart; `latest` when neither is given: without a tag the engine would fetch all. */
-function parts(image: string): { readonly name: string; readonly tag: string } {
+/**
+ * Splits an image reference into name and tag or digest. Defaults to `latest`, because the engine
+ * would otherwise pull all tags.
+ */
+function splitImageReference(image: string): { readonly name: string; readonly tag: string } {
   const [plain = image, digest] = image.split("@");
   if (digest !== undefined) return { name: plain, tag: digest };
   const colon = plain.lastIndexOf(":");

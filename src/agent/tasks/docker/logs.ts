@@ -1,39 +1,39 @@
-import { type Engine, EngineFault, type Frame, FrameReader } from "../../../lib/docker-client/index.ts";
+import { type Engine, DockerApiError, type Frame, FrameReader } from "../../../lib/docker-client/index.ts";
 import { parseJsonTime } from "../../../lib/platform/index.ts";
 import type { LogLine, TaskLogOptions } from "../../../model/index.ts";
 
 const SPACE = 32;
 const LINE_END = 10;
 
-export interface ContainerLogs {
+export interface ContainerLogsOptions {
   readonly engine: Engine;
-  /** Name or id. */
+  /** Container name or ID. */
   readonly container: string;
-  /** With a terminal both streams are one, and nothing frames them. */
+  /** With a TTY, stdout and stderr are merged and the stream is not framed. */
   readonly hasTerminal: boolean;
   readonly wish: TaskLogOptions;
   readonly signal: AbortSignal;
 }
 
-/** What a container has written, as its engine kept it. */
-export async function* containerLogs({ engine, container, hasTerminal, wish, signal }: ContainerLogs): AsyncGenerator<readonly LogLine[]> {
+/** Streams a container's logs from the engine. */
+export async function* containerLogs({ engine, container, hasTerminal, wish: options, signal }: ContainerLogsOptions): AsyncGenerator<readonly LogLine[]> {
   const query = new URLSearchParams({
-    ...{ timestamps: "1", stdout: wish.stdout ? "1" : "0", stderr: wish.stderr ? "1" : "0", follow: wish.follow ? "1" : "0" },
-    tail: wish.tail < 0 ? "all" : String(wish.tail),
-    ...(wish.sinceMs > 0 ? { since: String(wish.sinceMs / 1000) } : {}),
-    ...(wish.untilMs > 0 ? { until: String(wish.untilMs / 1000) } : {}),
+    ...{ timestamps: "1", stdout: options.stdout ? "1" : "0", stderr: options.stderr ? "1" : "0", follow: options.follow ? "1" : "0" },
+    tail: options.tail < 0 ? "all" : String(options.tail),
+    ...(options.sinceMs > 0 ? { since: String(options.sinceMs / 1000) } : {}),
+    ...(options.untilMs > 0 ? { until: String(options.untilMs / 1000) } : {}),
   });
   const stream = await engine.stream({ method: "GET", path: `/containers/${encodeURIComponent(container)}/logs?${query}`, signal }).catch((error: unknown) => {
     // There are no logs to lose: the container was never created (404), or its log driver stores
     // none that can be read back (501). Swarm is silent in the latter case too.
-    if (error instanceof EngineFault && (error.status === 404 || error.status === 501)) return undefined;
+    if (error instanceof DockerApiError && (error.status === 404 || error.status === 501)) return undefined;
     throw error;
   });
   if (stream === undefined) return;
   const reader = hasTerminal ? new TerminalReader() : new FrameReader();
   try {
-    for await (const piece of stream as AsyncIterable<Buffer>) {
-      const lines = reader.take(piece).map(lineOf);
+    for await (const chunk of stream as AsyncIterable<Buffer>) {
+      const lines = reader.take(chunk).map(parseLogLine);
       if (lines.length > 0) yield lines;
     }
   } finally {
@@ -41,23 +41,23 @@ export async function* containerLogs({ engine, container, hasTerminal, wish, sig
   }
 }
 
-/** The engine puts the time and a blank before each line. */
-function lineOf({ stream, payload }: Frame): LogLine {
-  const blank = payload.indexOf(SPACE);
+/** Parses a log frame. The engine prefixes each line with a timestamp and a space. */
+function parseLogLine({ stream, payload }: Frame): LogLine {
+  const spaceAt = payload.indexOf(SPACE);
   const end = payload.at(-1) === LINE_END ? payload.length - 1 : payload.length;
-  return { stream: stream === 2 ? "stderr" : "stdout", at: parseJsonTime(payload.toString("latin1", 0, blank)) || 0, text: payload.subarray(blank + 1, end) };
+  return { stream: stream === 2 ? "stderr" : "stdout", at: parseJsonTime(payload.toString("latin1", 0, spaceAt)) || 0, text: payload.subarray(spaceAt + 1, end) };
 }
 
 /** A longer line is split. A task that draws a progress bar may never write a newline. */
 const MAX_TERMINAL_LINE_BYTES = 1024 * 1024;
 const MAX_TIMESTAMP_BYTES = 64;
 
-/** Makes a frame of each line. */
+/** Splits an unframed TTY stream into one frame per line. */
 class TerminalReader {
   #rest: Buffer = Buffer.alloc(0);
 
-  take(piece: Buffer): readonly Frame[] {
-    const all = this.#rest.length === 0 ? piece : Buffer.concat([this.#rest, piece]);
+  take(chunk: Buffer): readonly Frame[] {
+    const all = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
     const frames: Frame[] = [];
     let begin = 0;
     for (let end = all.indexOf(LINE_END); end >= 0; end = all.indexOf(LINE_END, begin)) {

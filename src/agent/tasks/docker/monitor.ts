@@ -1,4 +1,4 @@
-import { Engine, EngineFault } from "../../../lib/docker-client/index.ts";
+import { Engine, DockerApiError } from "../../../lib/docker-client/index.ts";
 import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
 import { passBugs } from "../../../lib/util/assert.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
@@ -104,7 +104,7 @@ export class EngineMonitor {
       this.#client.object({ ...request, path: "/info" }),
       // Some engines and socket proxies run containers but do not serve the list of plugins.
       this.#client.list({ ...request, path: "/plugins" }).catch((error: unknown): readonly JsonValue[] => {
-        if (error instanceof EngineFault) return [];
+        if (error instanceof DockerApiError) return [];
         throw error;
       }),
     ]);

@@ -1,25 +1,25 @@
-import { type Engine, EngineFault } from "../../../lib/docker-client/index.ts";
+import { type Engine, DockerApiError } from "../../../lib/docker-client/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { type NetworkRow, OVERLAY_OPTIONS, parseMtuOption } from "../../../model/index.ts";
-import { TaskFault } from "../fault.ts";
-import type { SharedNetworks } from "../ports.ts";
+import { TaskError } from "../errors.ts";
+import type { SharedNetworks } from "../interfaces.ts";
 
 /** Subtracted from the MTU option, so that containers get the same MTU as on an overlay. */
 const VXLAN_OVERHEAD_BYTES = 50;
 
 /**
  * Returns the driver-specific fields of the engine's `POST /networks/create` for a network of the
- * cluster. Rejects with a `TaskFault` if this node cannot provide the network.
+ * cluster. Rejects with a `TaskError` if this node cannot provide the network.
  */
 export async function driverSettings(network: NetworkRow, engine: Engine, shared: SharedNetworks | undefined): Promise<JsonObject> {
   if (network.spec.Driver !== "overlay") return localDriverSettings(network, engine);
   if (shared === undefined) return bridgeSettings(network);
   try {
-    return { ...(await shared.settingsOf(network)) };
+    return { ...(await shared.getDriverSettings(network)) };
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    throw new TaskFault(`network ${network.spec.Name} cannot be used on this node: ${error.message}`, { cause: error });
+    throw new TaskError(`network ${network.spec.Name} cannot be used on this node: ${error.message}`, { cause: error });
   }
 }
 
@@ -44,8 +44,8 @@ async function localDriverSettings({ spec }: NetworkRow, engine: Engine): Promis
     const { Options, IPAM = {}, EnableIPv6 = false } = await engine.object({ method: "GET", path: `/networks/${encodeURIComponent(ConfigFrom)}` });
     return { ...own, Options: { ...(isJsonObject(Options) ? Options : {}), ...spec.Options }, IPAM, EnableIPv6 };
   } catch (error) {
-    if (!(error instanceof EngineFault && error.status === 404)) throw error;
+    if (!(error instanceof DockerApiError && error.status === 404)) throw error;
     const remedy = `create it there with docker network create --config-only ${ConfigFrom}`;
-    throw new TaskFault(`network ${spec.Name} needs the configuration network ${ConfigFrom} on this node; ${remedy}`, { cause: error });
+    throw new TaskError(`network ${spec.Name} needs the configuration network ${ConfigFrom} on this node; ${remedy}`, { cause: error });
   }
 }

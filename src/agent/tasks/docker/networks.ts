@@ -1,17 +1,20 @@
-import { type Engine, EngineFault } from "../../../lib/docker-client/index.ts";
+import { type Engine, DockerApiError } from "../../../lib/docker-client/index.ts";
 import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
 import { passBugs } from "../../../lib/util/assert.ts";
 import { messageOf } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { NetworkRow } from "../../../model/index.ts";
-import { TaskFault } from "../fault.ts";
-import { maxNameServers, OFFER_AGAIN_MS, OFFER_CHECK_MS } from "../limits.ts";
-import { LABEL_NETWORK } from "../names.ts";
-import type { SharedNetworks, Work } from "../ports.ts";
+import { TaskError } from "../errors.ts";
+import { MAX_NAME_SERVERS, ATTACHABLE_RETRY_MS, ATTACHABLE_CHECK_MS } from "../limits.ts";
+import { LABEL_NETWORK } from "../labels.ts";
+import type { SharedNetworks, TaskAssignment } from "../interfaces.ts";
 import { driverSettings } from "./network-settings.ts";
 
-/** On networks of the engine that stand for one of the cluster: whom containers there ask for names, with blanks between them: what is no task is told when it is made. */
+/**
+ * Label on the engine's copy of a cluster network: its space-separated DNS servers, which are
+ * applied to standalone containers at creation.
+ */
 const LABEL_RESOLVERS = "io.kvorum.network.resolvers";
 const PREDEFINED = "com.docker.swarm.predefined";
 
@@ -22,17 +25,17 @@ export interface NetworksOptions {
   readonly clock: Clock;
 }
 
-/** How a container is attached. */
-export interface Attachments {
-  /** `HostConfig.NetworkMode`; `undefined`: the engine's own bridge. */
+/** A container's network configuration. */
+export interface ContainerNetworkConfig {
+  /** `HostConfig.NetworkMode`, or `undefined` for the default bridge. */
   readonly mode: string | undefined;
-  /** By name of the network: the endpoint as the engine takes it. */
+  /** Endpoint settings in the engine's format, by network name. */
   readonly endpoints: readonly (readonly [name: string, endpoint: JsonObject])[];
-  /** `HostConfig.Dns`; `undefined`: the engine's own. */
+  /** `HostConfig.Dns`, or `undefined` for the engine's default. */
   readonly nameServers: readonly string[] | undefined;
 }
 
-/** A network of the cluster as the engine has it. */
+/** The engine's local copy of a cluster network. */
 interface LocalNetwork {
   readonly name: string;
   /** Whether it uses the overlay driver, so that the agent resolves names at its gateway. */
@@ -40,26 +43,26 @@ interface LocalNetwork {
 }
 
 /**
- * The cluster's networks on this node's engine. An overlay network is one of the driver that joins the nodes, or, on a node without it, a bridge of the engine with
- * the cluster's subnet and addresses.
+ * Manages the cluster's networks on this node's engine. An overlay network uses the overlay driver
+ * or, if that is unavailable, a local bridge with the cluster's subnet and addresses.
  */
 export class EngineNetworks {
   readonly #engine: Engine;
   readonly #shared: SharedNetworks | undefined;
   readonly #logger: Logger;
   /** Names on the engine, by ID in the cluster. */
-  readonly #made = new Map<string, string>();
+  readonly #localNames = new Map<string, string>();
   /** Running lookups and creations, by ID in the cluster. Tasks that start together share one. */
   readonly #pending = new Map<string, Promise<LocalNetwork>>();
   /** Running removals, by ID in the cluster. A lookup waits for them. */
   readonly #removals = new Map<string, Promise<unknown>>();
-  /** Those of an earlier life are among them. */
-  #found: Promise<void> | undefined;
-  /** `undefined`: not known yet. */
+  /** The initial scan for networks created by a previous run of the agent. */
+  #initialScan: Promise<void> | undefined;
+  /** IDs of the networks used by tasks, or `undefined` until known. */
   #used: ReadonlySet<string> | undefined;
   #attachable: ReadonlySet<string> = new Set();
-  /** `undefined`: the cluster has not said yet. */
-  #offered: readonly NetworkRow[] | undefined;
+  /** The attachable networks, or `undefined` until the servers have sent them. */
+  #attachableRows: readonly NetworkRow[] | undefined;
   #wake: () => void = () => undefined;
 
   constructor(scope: Scope, { engine, sharedNetworks, logger, clock }: NetworksOptions) {
@@ -68,20 +71,20 @@ export class EngineNetworks {
     this.#logger = logger;
     sharedNetworks?.onAttachable((networks) => {
       this.#attachable = new Set(networks.map(({ id }) => id));
-      this.#offered = networks;
+      this.#attachableRows = networks;
       this.#wake();
     });
-    if (sharedNetworks !== undefined) scope.spawn("attachable networks", (signal) => this.#offer({ logger, clock }, signal));
+    if (sharedNetworks !== undefined) scope.spawn("attachable networks", (signal) => this.#syncAttachable({ logger, clock }, signal));
   }
 
-  /** Makes the networks that a task needs, where they are not there yet. */
-  async attach({ task, assigned }: Work): Promise<Attachments> {
+  /** Creates any missing networks for a task and returns its network configuration. */
+  async attach({ task, assigned }: TaskAssignment): Promise<ContainerNetworkConfig> {
     let mode: string | undefined;
     const endpoints: (readonly [string, JsonObject])[] = [];
     const resolvers: string[] = [];
     for (const { networkId, aliases, addresses, driverOptions } of task.networks) {
       const network = assigned.networks.find(({ id }) => id === networkId);
-      if (network === undefined) throw new TaskFault(`network ${networkId} not found`);
+      if (network === undefined) throw new TaskError(`network ${networkId} not found`);
       if (network.spec.Ingress) continue;
       if (network.spec.Labels[PREDEFINED] !== undefined) {
         mode = network.spec.Name;
@@ -91,54 +94,63 @@ export class EngineNetworks {
       mode ??= name;
       const bare = addresses.map((one) => one.slice(0, one.indexOf("/")));
       for (const one of bare) this.#shared?.expect(networkId, one);
-      // The engine would answer with the containers of its own node alone.
-      const gateways = isShared ? this.#resolversOf(network) : [];
+      // The engine's DNS would return only the containers on its own node.
+      const gateways = isShared ? this.#getResolvers(network) : [];
       resolvers.push(...gateways);
       const names = gateways.length > 0 ? [] : [...new Set([...aliases, task.serviceName].flatMap((one) => [one, `tasks.${one}`]))];
-      const given = { Aliases: names, ...(driverOptions === undefined ? {} : { DriverOpts: driverOptions }) };
-      endpoints.push([name, { ...given, ...(bare.length === 0 ? {} : { IPAMConfig: fixed(bare) }) }]);
+      const settings = { Aliases: names, ...(driverOptions === undefined ? {} : { DriverOpts: driverOptions }) };
+      endpoints.push([name, { ...settings, ...(bare.length === 0 ? {} : { IPAMConfig: toIpamConfig(bare) }) }]);
     }
     return { mode, endpoints, nameServers: this.#nameServers(resolvers, task.spec.ContainerSpec?.DNSConfig?.Nameservers) };
   }
 
-  #resolversOf({ spec, ipam }: NetworkRow): readonly string[] {
+  #getResolvers({ spec, ipam }: NetworkRow): readonly string[] {
     if (this.#shared?.nameServers === undefined || spec.Driver !== "overlay") return [];
     return ipam.Config.flatMap(({ Gateway = "" }) => (Gateway === "" || Gateway.includes(":") ? [] : [Gateway.split("/")[0] ?? ""]));
   }
 
-  /** The engine asks the next one where one does not answer, or refuses. */
+  /**
+   * Returns a container's DNS servers. The engine tries the next one if a server times out or
+   * refuses the query.
+   */
   #nameServers(resolvers: readonly string[], own: readonly string[] = []): readonly string[] | undefined {
     const others = own.length > 0 ? own : (this.#shared?.nameServers ?? []);
     if (resolvers.length === 0) return own.length > 0 ? own : undefined;
-    return [...resolvers.slice(0, Math.max(1, maxNameServers - others.length)), ...others].slice(0, maxNameServers);
+    return [...resolvers.slice(0, Math.max(1, MAX_NAME_SERVERS - others.length)), ...others].slice(0, MAX_NAME_SERVERS);
   }
 
-  /** Takes away those that no task of this node needs any more, also those of an earlier life. One that a container still uses stays until the next time. */
+  /**
+   * Removes networks that no local task uses, including those from a previous run. A network that a
+   * container still uses is retried on the next call.
+   */
   async keepOnly(ids: ReadonlySet<string>): Promise<void> {
     this.#used = ids;
-    this.#found ??= this.#findAll();
-    await this.#found.catch((error: unknown) => {
-      this.#found = undefined;
+    this.#initialScan ??= this.#findAll();
+    await this.#initialScan.catch((error: unknown) => {
+      this.#initialScan = undefined;
       throw error;
     });
-    for (const [id, name] of [...this.#made]) {
-      if (this.#used.has(id) || this.#attachable.has(id) || this.#pending.has(id) || !this.#made.delete(id)) continue;
+    for (const [id, name] of [...this.#localNames]) {
+      if (this.#used.has(id) || this.#attachable.has(id) || this.#pending.has(id) || !this.#localNames.delete(id)) continue;
       const removal = this.#engine.call({ method: "DELETE", path: `/networks/${encodeURIComponent(name)}` });
       this.#removals.set(id, removal);
       const { status } = await removal.finally(() => this.#removals.delete(id));
-      if (status >= 400 && status !== 404 && !this.#made.has(id)) this.#made.set(id, name);
+      if (status >= 400 && status !== 404 && !this.#localNames.has(id)) this.#localNames.set(id, name);
     }
   }
 
-  /** Containers that are no tasks can use these networks, whether a task of this node does or not. The engine may begin later than the agent. */
-  async #offer({ logger, clock }: Pick<NetworksOptions, "logger" | "clock">, signal: AbortSignal): Promise<void> {
+  /**
+   * Keeps the attachable networks present on the engine for standalone containers, even if no local
+   * task uses them. Retries, since the engine may start after the agent.
+   */
+  async #syncAttachable({ logger, clock }: Pick<NetworksOptions, "logger" | "clock">, signal: AbortSignal): Promise<void> {
     signal.addEventListener("abort", () => this.#wake(), { once: true });
     for (let done: readonly NetworkRow[] | undefined; !signal.aborted; ) {
-      const networks = this.#offered;
+      const networks = this.#attachableRows;
       if (networks === undefined || networks === done) {
         // Check again periodically, because `docker network prune` on the engine removes them.
         let isDue = false;
-        using _timer = clock.after(OFFER_CHECK_MS, () => {
+        using _timer = clock.after(ATTACHABLE_CHECK_MS, () => {
           isDue = true;
           this.#wake();
         });
@@ -149,19 +161,19 @@ export class EngineNetworks {
       try {
         if (this.#used !== undefined) await this.keepOnly(this.#used);
         for (const network of networks) if (this.#attachable.has(network.id)) await this.#ensure(network);
-        if (done === undefined) for (const { id } of networks) await this.#shared?.keepAddresses(id, await this.#addressesOn(id));
+        if (done === undefined) for (const { id } of networks) await this.#shared?.keepAddresses(id, await this.#listAddresses(id));
         done = networks;
       } catch (error) {
         passBugs(error);
-        logger.debug("Cannot make an attachable network yet", { error: messageOf(error) });
-        await pause(clock, OFFER_AGAIN_MS, signal);
+        logger.debug("Failed to create an attachable network; retrying", { error: messageOf(error) });
+        await pause(clock, ATTACHABLE_RETRY_MS, signal);
       }
     }
   }
 
-  /** Of the containers that run. */
-  async #addressesOn(networkId: string): Promise<ReadonlySet<string>> {
-    const name = encodeURIComponent(this.#made.get(networkId) ?? networkId);
+  /** Returns the addresses of the running containers on a network. */
+  async #listAddresses(networkId: string): Promise<ReadonlySet<string>> {
+    const name = encodeURIComponent(this.#localNames.get(networkId) ?? networkId);
     const { Containers } = await this.#engine.object({ method: "GET", path: `/networks/${name}` });
     const containers = Object.values(isJsonObject(Containers) ? Containers : {}).filter(isJsonObject);
     return new Set(containers.map(({ IPv4Address }) => String(IPv4Address).split("/")[0] ?? ""));
@@ -171,7 +183,7 @@ export class EngineNetworks {
     for (const network of await this.#list(LABEL_NETWORK)) {
       const { Name, Labels } = network;
       const id = isJsonObject(Labels) ? String(Labels[LABEL_NETWORK]) : "";
-      if (!this.#made.has(id)) this.#made.set(id, String(Name));
+      if (!this.#localNames.has(id)) this.#localNames.set(id, String(Name));
     }
   }
 
@@ -187,8 +199,8 @@ export class EngineNetworks {
     const { id } = network;
     const ensure = async (): Promise<LocalNetwork> => {
       await Promise.allSettled([this.#removals.get(id)]);
-      const local = (await this.#find(network)) ?? (await this.#make(network));
-      this.#made.set(id, local.name);
+      const local = (await this.#find(network)) ?? (await this.#create(network));
+      this.#localNames.set(id, local.name);
       return local;
     };
     const pending = this.#pending.get(id) ?? ensure().finally(() => this.#pending.delete(id));
@@ -209,21 +221,22 @@ export class EngineNetworks {
     return { name: String(found["Name"]), isShared: spec.Driver === "overlay" && !isBridge };
   }
 
-  /** Removes what an earlier swarm of this node has left: it may have the name or the addresses of a network of this one. */
+  /** Removes networks left by this node's previous swarm, whose names or subnets may conflict. */
   async #removeLeftOvers(): Promise<boolean> {
     let removed = false;
     for (const { Id, Labels } of await this.#list(LABEL_NETWORK)) {
       const id = isJsonObject(Labels) ? String(Labels[LABEL_NETWORK]) : "";
-      if (this.#pending.has(id) || this.#attachable.has(id) || (this.#used ?? this.#made).has(id)) continue;
-      const { status } = await this.#engine.call({ method: "DELETE", path: `/networks/${String(Id)}` }); // refused while a container uses it
+      if (this.#pending.has(id) || this.#attachable.has(id) || (this.#used ?? this.#localNames).has(id)) continue;
+      // Fails while a container uses the network.
+      const { status } = await this.#engine.call({ method: "DELETE", path: `/networks/${String(Id)}` });
       removed ||= status < 300;
     }
     return removed;
   }
 
-  async #make(network: NetworkRow): Promise<LocalNetwork> {
+  async #create(network: NetworkRow): Promise<LocalNetwork> {
     const { id, spec } = network;
-    const resolvers = this.#nameServers(this.#resolversOf(network));
+    const resolvers = this.#nameServers(this.#getResolvers(network));
     const body = {
       Name: spec.Name,
       CheckDuplicate: true,
@@ -232,21 +245,21 @@ export class EngineNetworks {
       ...(await driverSettings(network, this.#engine, this.#shared)),
       Labels: { ...spec.Labels, [LABEL_NETWORK]: id, ...(resolvers === undefined ? {} : { [LABEL_RESOLVERS]: resolvers.join(" ") }) },
     };
-    const make = (): Promise<unknown> => this.#engine.ask({ method: "POST", path: "/networks/create", body });
+    const create = (): Promise<unknown> => this.#engine.request({ method: "POST", path: "/networks/create", body });
     try {
-      await make().catch(async (error: unknown) => {
-        if (!(error instanceof EngineFault && (await this.#removeLeftOvers()))) throw error;
-        await make();
+      await create().catch(async (error: unknown) => {
+        if (!(error instanceof DockerApiError && (await this.#removeLeftOvers()))) throw error;
+        await create();
       });
     } catch (error) {
-      if (error instanceof EngineFault) throw new TaskFault(`could not create network ${spec.Name}: ${error.message}`, { cause: error });
+      if (error instanceof DockerApiError) throw new TaskError(`could not create network ${spec.Name}: ${error.message}`, { cause: error });
       throw error;
     }
     return { name: spec.Name, isShared: spec.Driver === "overlay" && this.#shared !== undefined };
   }
 }
 
-/** The addresses of an endpoint, as the engine takes them. */
-function fixed(addresses: readonly string[]): JsonObject {
+/** Builds an endpoint's static address settings in the engine's format. */
+function toIpamConfig(addresses: readonly string[]): JsonObject {
   return Object.fromEntries(addresses.map((address) => [address.includes(":") ? "IPv6Address" : "IPv4Address", address]));
 }

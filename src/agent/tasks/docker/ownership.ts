@@ -1,23 +1,23 @@
-import { type Engine, EngineFault } from "../../../lib/docker-client/index.ts";
+import { type Engine, DockerApiError } from "../../../lib/docker-client/index.ts";
 import { isJsonArray, type JsonObject } from "../../../lib/util/json.ts";
-import { LABEL_TASK_ID } from "../names.ts";
-import { objectIn } from "./inspected.ts";
+import { LABEL_TASK_ID } from "../labels.ts";
+import { getObjectField } from "./container-state.ts";
 
 /**
  * Returns the task that a listed container was created for, even if it was renamed. Returns
  * `undefined` for a user's container that inherits the label from a `docker commit` of a task.
  */
 export async function findTaskId(engine: Engine, container: JsonObject): Promise<string | undefined> {
-  const taskId = objectIn(container, "Labels")[LABEL_TASK_ID];
+  const taskId = getObjectField(container, "Labels")[LABEL_TASK_ID];
   if (typeof taskId !== "string") return undefined;
   const names = container["Names"];
   if (isJsonArray(names) && names.some((name) => String(name).endsWith(`.${taskId}`))) return taskId;
   try {
     const image = await engine.object({ method: "GET", path: `/images/${encodeURIComponent(String(container["ImageID"]))}/json` });
-    return objectIn(objectIn(image, "Config"), "Labels")[LABEL_TASK_ID] === taskId ? undefined : taskId;
+    return getObjectField(getObjectField(image, "Config"), "Labels")[LABEL_TASK_ID] === taskId ? undefined : taskId;
   } catch (error) {
     // Without its image, the container's owner is unknown, so it is left alone.
-    if (error instanceof EngineFault && error.status === 404) return undefined;
+    if (error instanceof DockerApiError && error.status === 404) return undefined;
     throw error;
   }
 }

@@ -4,11 +4,11 @@ import { pack } from "tar-stream";
 interface Architecture {
   /** ELF's `e_machine`. */
   readonly machine: number;
-  /** Instructions, as their bytes in hex. */
+  /** The machine instructions, in hex. */
   readonly code: readonly string[];
 }
 
-/** By the name that `GET /info` gives. */
+/** Keyed by the architecture name from `GET /info`. */
 const ARCHITECTURES: Readonly<Record<string, Architecture>> = {
   x86_64: {
     machine: 62,
@@ -36,18 +36,22 @@ const LOAD_ADDRESS = 0x400000;
 const FILE_HEADER_BYTES = 64;
 const PROGRAM_HEADER_BYTES = 56;
 
-/** The files of an image, for `POST /images/create`: `/pause`, a program that sleeps. It needs no registry. `undefined`: there is none for this architecture. */
+/**
+ * Builds the root filesystem of the sandbox image for `POST /images/create`, so that no registry is
+ * needed. It contains only `/pause`, which sleeps forever. Returns `undefined` for an unsupported
+ * architecture.
+ */
 export async function pauseImage(architecture: string): Promise<Buffer | undefined> {
   const known = ARCHITECTURES[architecture];
   if (known === undefined) return undefined;
   const archive = pack();
-  archive.entry({ name: "pause", mode: 0o555 }, executable(known));
+  archive.entry({ name: "pause", mode: 0o555 }, buildExecutable(known));
   archive.finalize();
   return buffer(archive);
 }
 
-/** A static ELF-64 file of one segment. elf(5). */
-function executable({ machine, code }: Architecture): Buffer {
+/** Builds a static ELF-64 executable with one segment. See elf(5). */
+function buildExecutable({ machine, code }: Architecture): Buffer {
   const codeAt = FILE_HEADER_BYTES + PROGRAM_HEADER_BYTES;
   const file = Buffer.concat([Buffer.alloc(codeAt), Buffer.from(code.join(""), "hex")]);
   file.write("\x7fELF\x02\x01\x01", "latin1"); // 64 bits, little-endian, version 1

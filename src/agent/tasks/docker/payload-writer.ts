@@ -1,6 +1,6 @@
 import { buffer } from "node:stream/consumers";
 import { pack } from "tar-stream";
-import { type Engine, EngineFault } from "../../../lib/docker-client/index.ts";
+import { type Engine, DockerApiError } from "../../../lib/docker-client/index.ts";
 import { type TaskRow, taskName } from "../../../model/index.ts";
 import type { UnownedPayload } from "../payloads.ts";
 
@@ -27,10 +27,10 @@ export async function writeThroughEngine(engine: Engine, { task, directory, payl
   for (const { file, mode, uid, gid, bytes } of payloads) archive.entry({ name: file, mode, uid, gid }, bytes);
   archive.finalize();
   await removePayloadWriter(engine, task.id);
-  await engine.ask({ method: "POST", path: `/containers/create?name=${name}`, body });
+  await engine.request({ method: "POST", path: `/containers/create?name=${name}`, body });
   try {
     const headers = { "Content-Type": "application/x-tar" };
-    await engine.ask({ method: "PUT", path: `/containers/${name}/archive?path=${MOUNT_POINT}`, headers, body: await buffer(archive) });
+    await engine.request({ method: "PUT", path: `/containers/${name}/archive?path=${MOUNT_POINT}`, headers, body: await buffer(archive) });
   } finally {
     await removePayloadWriter(engine, task.id);
   }
@@ -39,9 +39,9 @@ export async function writeThroughEngine(engine: Engine, { task, directory, payl
 /** Removes the temporary container of `writeThroughEngine`, if it exists. */
 export async function removePayloadWriter(engine: Engine, taskId: string): Promise<void> {
   try {
-    await engine.ask({ method: "DELETE", path: `/containers/${writerName(taskId)}?force=1&v=1` });
+    await engine.request({ method: "DELETE", path: `/containers/${writerName(taskId)}?force=1&v=1` });
   } catch (error) {
-    if (!(error instanceof EngineFault && error.status === 404)) throw error;
+    if (!(error instanceof DockerApiError && error.status === 404)) throw error;
   }
 }
 

@@ -2,8 +2,8 @@ import { type Engine, followEvents } from "../../../lib/docker-client/index.ts";
 import type { Clock, Logger } from "../../../lib/platform/index.ts";
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
-import { LABEL_NODE_ID, LABEL_SANDBOX, LABEL_TASK_ID } from "../names.ts";
-import { sandboxOf } from "./inspected.ts";
+import { LABEL_NODE_ID, LABEL_SANDBOX, LABEL_TASK_ID } from "../labels.ts";
+import { getSandboxId } from "./container-state.ts";
 import { findTaskId } from "./ownership.ts";
 
 export interface WatchOptions {
@@ -11,7 +11,7 @@ export interface WatchOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly nodeId: string;
-  /** The task that uses a sandbox. */
+  /** Returns the ID of the task that uses a sandbox. */
   taskIn(sandbox: string): string | undefined;
 }
 
@@ -22,13 +22,13 @@ export interface TaskContainer {
   readonly sandbox: string | undefined;
 }
 
-/** The containers of this node's tasks: which there are, and when something happens to one. */
+/** Lists this node's task containers and notifies subscribers of their events. */
 export class ContainerWatch {
-  readonly #with: WatchOptions;
-  readonly #followers = new Map<string, Set<Changes>>();
+  readonly #options: WatchOptions;
+  readonly #subscribers = new Map<string, Set<ContainerSubscription>>();
 
   constructor(scope: Scope, options: WatchOptions) {
-    this.#with = options;
+    this.#options = options;
     const { engine, clock, logger, nodeId } = options;
     scope.spawn("engine events", (signal) =>
       followEvents(engine, {
@@ -37,60 +37,69 @@ export class ContainerWatch {
         filters: { type: ["container"], label: [`${LABEL_NODE_ID}=${nodeId}`], event: ["die", "destroy", "health_status"] },
         onEvent: ({ id, attributes }) => {
           const taskId = attributes[LABEL_TASK_ID];
-          if (taskId !== undefined) this.tell(taskId, attributes["exitCode"]);
-          else for (const key of [LABEL_SANDBOX, options.taskIn(id) ?? ""]) this.tell(key);
+          if (taskId !== undefined) this.notify(taskId, attributes["exitCode"]);
+          else for (const key of [LABEL_SANDBOX, options.taskIn(id) ?? ""]) this.notify(key);
         },
-        // Whatever happened while nobody listened: each task looks for itself.
+        // Events may have been missed while disconnected, so make every task inspect its container.
         onConnected: () => this.notifyAll(),
-        onLost: (error) => logger.debug("The Docker Engine is not heard any more", { error: String(error) }),
+        onLost: (error) => logger.debug("Lost the Docker Engine's event stream", { error: String(error) }),
       }),
     );
   }
 
-  /** What happens to a task's container from now on, until disposed. `LABEL_SANDBOX` stands for all sandboxes. */
-  follow(taskId: string): Changes {
-    const changes = new Changes(() => {
-      followers.delete(changes);
-      if (followers.size === 0 && this.#followers.get(taskId) === followers) this.#followers.delete(taskId);
+  /**
+   * Subscribes to a task's container events until disposed. Pass `LABEL_SANDBOX` to subscribe to
+   * all sandboxes.
+   */
+  subscribe(taskId: string): ContainerSubscription {
+    const changes = new ContainerSubscription(() => {
+      subscribers.delete(changes);
+      if (subscribers.size === 0 && this.#subscribers.get(taskId) === subscribers) this.#subscribers.delete(taskId);
     });
-    const followers = this.#followers.get(taskId) ?? new Set();
-    this.#followers.set(taskId, followers.add(changes));
+    const subscribers = this.#subscribers.get(taskId) ?? new Set();
+    this.#subscribers.set(taskId, subscribers.add(changes));
     return changes;
   }
 
-  tell(taskId: string, exitCode?: string): void {
-    for (const changes of this.#followers.get(taskId) ?? []) changes.tell(exitCode);
+  notify(taskId: string, exitCode?: string): void {
+    for (const changes of this.#subscribers.get(taskId) ?? []) changes.notify(exitCode);
   }
 
   /** Lists the containers of this node's tasks, running or not, or only those of one task. */
   async list(taskId?: string): Promise<readonly TaskContainer[]> {
     const all = await this.all(undefined, taskId === undefined ? LABEL_TASK_ID : `${LABEL_TASK_ID}=${taskId}`);
-    const owners = await Promise.all(all.map((container) => findTaskId(this.#with.engine, container)));
+    const owners = await Promise.all(all.map((container) => findTaskId(this.#options.engine, container)));
     return all.flatMap((container, index) => {
       const owner = owners[index];
       if (owner === undefined) return [];
-      return [{ id: String(container["Id"]), taskId: owner, isRunning: container["State"] === "running", sandbox: sandboxOf(container) }];
+      return [{ id: String(container["Id"]), taskId: owner, isRunning: container["State"] === "running", sandbox: getSandboxId(container) }];
     });
   }
 
-  /** Makes each follower inspect its container, except for the tasks in `skipped`. */
+  /** Makes each subscriber inspect its container, except for the tasks in `skipped`. */
   notifyAll(skipped?: ReadonlySet<string>): void {
-    for (const taskId of this.#followers.keys()) if (skipped?.has(taskId) !== true) this.tell(taskId);
+    for (const taskId of this.#subscribers.keys()) if (skipped?.has(taskId) !== true) this.notify(taskId);
   }
 
-  /** All containers of this node that have these labels, sandboxes too, as the engine lists them. */
+  /**
+   * Lists this node's containers with the given labels, including sandboxes, in the engine's
+   * format.
+   */
   async all(signal?: AbortSignal, ...labels: readonly string[]): Promise<readonly JsonObject[]> {
-    const filters = encodeURIComponent(JSON.stringify({ label: [`${LABEL_NODE_ID}=${this.#with.nodeId}`, ...labels] }));
-    return (await this.#with.engine.list({ method: "GET", path: `/containers/json?all=1&filters=${filters}`, signal })).filter(isJsonObject);
+    const filters = encodeURIComponent(JSON.stringify({ label: [`${LABEL_NODE_ID}=${this.#options.nodeId}`, ...labels] }));
+    return (await this.#options.engine.list({ method: "GET", path: `/containers/json?all=1&filters=${filters}`, signal })).filter(isJsonObject);
   }
 }
 
-/** Tells that something has happened; what, the container itself tells best. */
-export class Changes implements Disposable {
-  /** Of the container, when the engine has told of its death: it may be removed before anybody looks. */
+/** Signals that a container has changed. The subscriber must inspect it for details. */
+export class ContainerSubscription implements Disposable {
+  /**
+   * The exit code from the `die` event, saved because the container may be removed before it is
+   * inspected.
+   */
   exitCode: number | undefined;
   readonly #stop: () => void;
-  #fresh = false;
+  #hasChanged = false;
   #wake: () => void = () => undefined;
 
   constructor(stop: () => void) {
@@ -101,21 +110,21 @@ export class Changes implements Disposable {
     this.#stop();
   }
 
-  tell(exitCode?: string): void {
+  notify(exitCode?: string): void {
     if (exitCode !== undefined) this.exitCode = Number(exitCode);
-    this.#fresh = true;
+    this.#hasChanged = true;
     this.#wake();
   }
 
-  /** Resolves when something has happened since the last time, or when the signal is given. */
+  /** Resolves when an event has occurred since the last call, or when the signal aborts. */
   async next(signal: AbortSignal): Promise<void> {
-    if (!this.#fresh && !signal.aborted) {
+    if (!this.#hasChanged && !signal.aborted) {
       await new Promise<void>((resolve) => {
         this.#wake = () => resolve();
         signal.addEventListener("abort", this.#wake, { once: true });
       });
       signal.removeEventListener("abort", this.#wake);
     }
-    this.#fresh = false;
+    this.#hasChanged = false;
   }
 }

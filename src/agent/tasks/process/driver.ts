@@ -26,16 +26,16 @@ import {
   type TaskRow,
   unsupportedProcessOptions,
 } from "../../../model/index.ts";
-import { type Expanded, expanded } from "../expanded.ts";
-import { TaskFault } from "../fault.ts";
-import { HEALTH_OUTPUT_BYTES, KILLED, STOP_GRACE_MS } from "../limits.ts";
-import { type Payload, payloadsOf, type TaskFiles } from "../payloads.ts";
-import type { Driver, Ending, Facts, Work } from "../ports.ts";
-import { environmentOf } from "./environment.ts";
-import { Health, healthCommand } from "./health.ts";
-import { Output } from "./output.ts";
+import { type ExpandedSpec, expandTaskSpec } from "../expand-spec.ts";
+import { TaskError } from "../errors.ts";
+import { HEALTH_OUTPUT_BYTES, KILLED_EXIT_CODE, STOP_GRACE_MS } from "../limits.ts";
+import { type Payload, listPayloads, type TaskFiles } from "../payloads.ts";
+import type { Driver, TaskExit, TaskRuntimeInfo, TaskAssignment } from "../interfaces.ts";
+import { buildProcessEnvironment } from "./environment.ts";
+import { ProcessHealthChecker, healthCommand } from "./health.ts";
+import { ProcessOutput } from "./output.ts";
 import { ProcessPorts } from "./ports.ts";
-import { type ProcessRecord, TaskFolder } from "./record.ts";
+import { type ProcessRecord, TaskDirectory } from "./record.ts";
 
 export interface ProcessDriverOptions {
   readonly clock: Clock;
@@ -49,17 +49,17 @@ export interface ProcessDriverOptions {
   readonly limitedGroups: LimitedGroups;
   readonly growingFiles: GrowingFiles;
   readonly taskFiles: TaskFiles;
-  /** Holds a folder for each task. */
+  /** Parent of the per-task directories. */
   readonly folder: string;
-  /** Where a process runs that does not say where. */
+  /** The default working directory. */
   readonly workingFolder: string;
   /** The agent's own environment. */
   readonly env: Readonly<Record<string, string | undefined>>;
   node(): Promise<NodeDescription>;
 }
 
-/** How a task's programs run: its own and its health checks. */
-interface Setting extends ProcessPlace {
+/** The execution context of a task's process and its health checks. */
+interface ExecContext extends ProcessPlace {
   readonly env: Readonly<Record<string, string>>;
 }
 
@@ -67,87 +67,90 @@ const NEVER_STARTED: ProcessRecord = { pid: 0, identity: "", logWriters: [], por
 
 const START_FAILED = "starting process failed: ";
 
-/** Runs tasks as plain processes of this machine. They live on without the agent; a file of each says which one it is. */
+/**
+ * Runs tasks as host processes. They survive agent restarts and are identified by a record file per
+ * task.
+ */
 export class ProcessDriver implements Driver {
-  readonly #with: ProcessDriverOptions;
+  readonly #options: ProcessDriverOptions;
   readonly #ports: ProcessPorts;
-  /** By the task's id. */
-  readonly #outputs = new Map<string, Output>();
+  /** Keyed by task ID. */
+  readonly #outputs = new Map<string, ProcessOutput>();
 
   constructor(options: ProcessDriverOptions) {
-    this.#with = options;
+    this.#options = options;
     this.#ports = new ProcessPorts(options);
   }
 
-  async prepare({ task }: Work): Promise<void> {
+  async prepare({ task }: TaskAssignment): Promise<void> {
     const { Command: command = [], Args: args = [], StopSignal: stopSignal } = task.spec.ContainerSpec ?? {};
-    if (command.length + args.length === 0) throw new TaskFault("No command given: what follows the image name `process` is the command");
-    if (stopSignal && !this.#with.detached.isSignal(stopSignal)) throw new TaskFault(`Invalid signal: ${stopSignal}`);
+    if (command.length + args.length === 0) throw new TaskError("No command given: what follows the image name `process` is the command");
+    if (stopSignal && !this.#options.detached.isSignal(stopSignal)) throw new TaskError(`Invalid signal: ${stopSignal}`);
     // The API rejects these options. A service that an earlier version accepted must still run.
     const options = unsupportedProcessOptions(task.spec).join(", ");
-    if (options !== "") this.#with.logger.warn("Ignoring options that do not apply to a process", { task: task.id, options });
-    await this.#folder(task.id).make();
+    if (options !== "") this.#options.logger.warn("Ignoring options that do not apply to a process", { task: task.id, options });
+    await this.#taskDirectory(task.id).create();
   }
 
-  async start(work: Work, signal: AbortSignal): Promise<Facts | undefined> {
+  async start(work: TaskAssignment, signal: AbortSignal): Promise<TaskRuntimeInfo | undefined> {
     const { task } = work;
-    const record = (await this.#folder(task.id).read()) ?? (await this.#begin(work));
+    const record = (await this.#taskDirectory(task.id).read()) ?? (await this.#launch(work));
     await this.#recordStopPolicy(task, record);
-    const why = await this.#while(task, { record, signal }, (over) => this.#health(task, record)?.then((health) => health.started(over)));
-    if (why !== undefined) await this.#end(task, { ...record, fault: `unhealthy: ${why}` });
-    return (await this.#with.detached.isAlive(record)) ? this.#facts(task, record) : undefined;
+    const failure = await this.#whileAlive(task, { record, signal }, (over) => this.#health(task, record)?.then((health) => health.waitUntilHealthy(over)));
+    if (failure !== undefined) await this.#terminate(task, { ...record, fault: `unhealthy: ${failure}` });
+    return (await this.#options.detached.isAlive(record)) ? this.#getRuntimeInfo(task, record) : undefined;
   }
 
-  async ended({ task }: Work, signal: AbortSignal): Promise<Ending> {
-    const record = await this.#folder(task.id).read();
-    if (record === undefined) throw new TaskFault("The folder of the task was removed");
-    const why = await this.#while(task, { record, signal }, (over) => {
-      const ill = this.#health(task, record)?.then((health) => health.ill(over));
-      return ill ?? this.#with.detached.ended(record, over).then(() => undefined);
+  async ended({ task }: TaskAssignment, signal: AbortSignal): Promise<TaskExit> {
+    const record = await this.#taskDirectory(task.id).read();
+    if (record === undefined) throw new TaskError("The folder of the task was removed");
+    const failure = await this.#whileAlive(task, { record, signal }, (over) => {
+      const unhealthy = this.#health(task, record)?.then((health) => health.waitUntilUnhealthy(over));
+      return unhealthy ?? this.#options.detached.ended(record, over).then(() => undefined);
     });
-    if (why !== undefined) await this.#end(task, { ...record, fault: `unhealthy: ${why}` });
-    const isFull = await this.#with.limitedGroups.ranOutOfMemory(task.id);
-    await this.#clear(task.id, record);
-    const facts = await this.#facts(task, record);
-    const { fault = "" } = (await this.#folder(task.id).read()) ?? {};
-    return { facts, fault: fault || (isFull && facts.exitCode !== 0 ? "out of memory" : "") };
+    if (failure !== undefined) await this.#terminate(task, { ...record, fault: `unhealthy: ${failure}` });
+    const ranOutOfMemory = await this.#options.limitedGroups.ranOutOfMemory(task.id);
+    await this.#cleanUp(task.id, record);
+    const facts = await this.#getRuntimeInfo(task, record);
+    const { fault = "" } = (await this.#taskDirectory(task.id).read()) ?? {};
+    return { facts, fault: fault || (ranOutOfMemory && facts.exitCode !== 0 ? "out of memory" : "") };
   }
 
-  async stop({ task }: Work): Promise<Facts | undefined> {
-    const record = await this.#folder(task.id).read();
+  async stop({ task }: TaskAssignment): Promise<TaskRuntimeInfo | undefined> {
+    const record = await this.#taskDirectory(task.id).read();
     if (record === undefined) return undefined;
-    await this.#end(task, record);
-    await this.#clear(task.id, record);
-    return this.#facts(task, record);
+    await this.#terminate(task, record);
+    await this.#cleanUp(task.id, record);
+    return this.#getRuntimeInfo(task, record);
   }
 
   logs({ id }: TaskRow, wish: TaskLogOptions, signal: AbortSignal): AsyncIterable<readonly LogLine[]> {
     const isOver = async (): Promise<boolean> => {
-      const record = await this.#folder(id).read();
-      return record !== undefined && !(await this.#with.detached.isLogging(record));
+      const record = await this.#taskDirectory(id).read();
+      return record !== undefined && !(await this.#options.detached.isLogging(record));
     };
     return this.#output(id).lines(wish, { isOver, signal });
   }
 
   async remove(taskId: string): Promise<void> {
-    const folder = this.#folder(taskId);
+    const folder = this.#taskDirectory(taskId);
     const record = await folder.read();
-    await this.#clear(taskId, record ?? NEVER_STARTED);
+    await this.#cleanUp(taskId, record ?? NEVER_STARTED);
     await folder.remove();
-    this.#with.detached.forget(folder.path);
+    this.#options.detached.forget(folder.path);
     this.#outputs.delete(taskId);
   }
 
-  existing(): Promise<readonly string[]> {
-    return this.#with.files.list(this.#with.folder);
+  listTaskIds(): Promise<readonly string[]> {
+    return this.#options.files.list(this.#options.folder);
   }
 
   async keepNetworks(): Promise<void> {
-    // a process is in the node's own network
+    // Processes use the host network.
   }
 
   async missingCapabilities(): Promise<MissingCapabilities> {
-    const [limits, ownNames] = await Promise.all([this.#with.limitedGroups.checkLimits(), this.#with.accounts.ownNames()]);
+    const [limits, ownNames] = await Promise.all([this.#options.limitedGroups.checkLimits(), this.#options.accounts.ownNames()]);
     const limitsReason = `the agent cannot use cgroups to limit processes (${limits?.cause}): run it as root or from the Debian package`;
     const userReason = "only an agent that runs as root can run a process as another user";
     return {
@@ -156,20 +159,20 @@ export class ProcessDriver implements Driver {
     };
   }
 
-  /** Starts the process, which is noted down before it does anything. */
-  async #begin(work: Work): Promise<ProcessRecord> {
+  /** Starts the process, holding it until its record has been written. */
+  async #launch(work: TaskAssignment): Promise<ProcessRecord> {
     const { task } = work;
-    const { detached } = this.#with;
-    const folder = this.#folder(task.id);
+    const { detached } = this.#options;
+    const folder = this.#taskDirectory(task.id);
     let held: HeldProcess | undefined;
     let ports: ProcessRecord["ports"] = [];
     try {
-      const whole = expanded(task, await this.#with.node());
-      ports = await this.#ports.take(task, whole.spec);
-      const setting = await this.#setting(task, whole, ports);
-      if (payloadsOf(whole.spec).length > 0) await this.#writePayloads(work, whole, setting);
-      const command = [...(whole.spec.Command ?? []), ...(whole.spec.Args ?? [])];
-      held = await detached.start({ ...setting, command, folder: folder.path });
+      const expansion = expandTaskSpec(task, await this.#options.node());
+      ports = await this.#ports.take(task, expansion.spec);
+      const execContext = await this.#buildExecContext(task, expansion, ports);
+      if (listPayloads(expansion.spec).length > 0) await this.#writePayloads(work, expansion, execContext);
+      const command = [...(expansion.spec.Command ?? []), ...(expansion.spec.Args ?? [])];
+      held = await detached.start({ ...execContext, command, folder: folder.path });
       await this.#limit(task, held.mainPid);
       const record = { pid: held.pid, identity: held.identity, logWriters: held.logWriters, ports, fault: "" };
       await folder.write(record);
@@ -177,33 +180,33 @@ export class ProcessDriver implements Driver {
       return record;
     } catch (error) {
       held?.cancel();
-      await this.#clear(task.id, { ...NEVER_STARTED, ports });
-      throw new TaskFault(START_FAILED + messageOf(error), { cause: error });
+      await this.#cleanUp(task.id, { ...NEVER_STARTED, ports });
+      throw new TaskError(START_FAILED + messageOf(error), { cause: error });
     }
   }
 
-  async #writePayloads(work: Work, whole: Expanded, { user }: Setting): Promise<void> {
-    const { taskFiles } = this.#with;
-    await taskFiles.makeFolder(work.task.id, { uid: -1, gid: -1 });
-    for (const { kind, name, uid, gid } of await taskFiles.write(work, whole, fileOf)) {
+  async #writePayloads(work: TaskAssignment, expansion: ExpandedSpec, { user }: ExecContext): Promise<void> {
+    const { taskFiles } = this.#options;
+    await taskFiles.createDirectory(work.task.id, { uid: -1, gid: -1 });
+    for (const { kind, name, uid, gid } of await taskFiles.write(work, expansion, getPayloadPath)) {
       // 0 is the default. Without root, the process runs as the agent's user, which owns the file.
       const { fixedOwner } = taskFiles;
       if (![0, fixedOwner?.uid].includes(uid) || ![0, fixedOwner?.gid].includes(gid)) {
-        throw new TaskFault(`only an agent that runs as root can give ${kind} ${name} to ${uid}:${gid}; remove its uid and gid`);
+        throw new TaskError(`only an agent that runs as root can give ${kind} ${name} to ${uid}:${gid}; remove its uid and gid`);
       }
     }
     // Hand the directory over last, so that the task's user cannot redirect the writes above.
-    if (user !== undefined) await taskFiles.makeFolder(work.task.id, user);
+    if (user !== undefined) await taskFiles.createDirectory(work.task.id, user);
   }
 
-  async #setting(task: TaskRow, whole: Expanded, ports: ProcessRecord["ports"]): Promise<Setting> {
-    const { accounts, taskFiles, env: own, workingFolder } = this.#with;
-    const { User: name, Groups: groups = [], Dir: folder } = whole.spec;
+  async #buildExecContext(task: TaskRow, expansion: ExpandedSpec, ports: ProcessRecord["ports"]): Promise<ExecContext> {
+    const { accounts, taskFiles, env: own, workingFolder } = this.#options;
+    const { User: name, Groups: groups = [], Dir: folder } = expansion.spec;
     const named = name ? await accounts.find(name, groups) : undefined;
     const user = named ?? (groups.length === 0 ? undefined : await accounts.find(String(taskFiles.fixedOwner?.uid ?? 0), groups));
-    const files = payloadsOf(whole.spec).length === 0 ? undefined : await taskFiles.folderOf(task.id);
-    const env = environmentOf(task, whole, { own, ports, user: named, files });
-    return { env, workingFolder: folder || workingFolder, user, restrictions: restrictionsOf(whole.spec) };
+    const files = listPayloads(expansion.spec).length === 0 ? undefined : await taskFiles.getDirectory(task.id);
+    const env = buildProcessEnvironment(task, expansion, { own, ports, user: named, files });
+    return { env, workingFolder: folder || workingFolder, user, restrictions: getRestrictions(expansion.spec) };
   }
 
   /** Puts the process into its cgroup. A task with limits never runs without them. */
@@ -211,48 +214,51 @@ export class ProcessDriver implements Driver {
     const { NanoCPUs: cpus, MemoryBytes: memory, Pids: maxPids = 0 } = task.spec.Resources?.Limits ?? {};
     const limits = { memoryBytes: memory || undefined, processors: cpus ? cpus / 1e9 : undefined, processes: maxPids > 0 ? maxPids : undefined };
     try {
-      await this.#with.limitedGroups.put(task.id, pid, limits);
+      await this.#options.limitedGroups.put(task.id, pid, limits);
     } catch (error) {
-      if (cpus || memory || maxPids > 0) throw new TaskFault(`cannot apply the task's resource limits: ${messageOf(error)}`, { cause: error });
-      this.#with.logger.warn("Running a task in the agent's cgroup", { task: task.id, error: messageOf(error) });
+      if (cpus || memory || maxPids > 0) throw new TaskError(`cannot apply the task's resource limits: ${messageOf(error)}`, { cause: error });
+      this.#options.logger.warn("Running a task in the agent's cgroup", { task: task.id, error: messageOf(error) });
     }
   }
 
   async #recordStopPolicy(task: TaskRow, record: ProcessRecord): Promise<void> {
-    const { signal, graceMs } = stopPolicyOf(task);
-    await this.#with.detached.recordStopPolicy(this.#supervised(task.id, record), signal, graceMs).catch((error: unknown) => {
+    const { signal, graceMs } = getStopPolicy(task);
+    await this.#options.detached.recordStopPolicy(this.#supervised(task.id, record), signal, graceMs).catch((error: unknown) => {
       passBugs(error);
-      this.#with.logger.warn("Cannot record how to stop a task at shutdown", { task: task.id, error: messageOf(error) });
+      this.#options.logger.warn("Cannot record how to stop a task at shutdown", { task: task.id, error: messageOf(error) });
     });
   }
 
-  /** `undefined`: the task has no health check. */
-  #health(task: TaskRow, { ports }: ProcessRecord): Promise<Health> | undefined {
+  /** Returns the task's health checker, or `undefined` if it has no health check. */
+  #health(task: TaskRow, { ports }: ProcessRecord): Promise<ProcessHealthChecker> | undefined {
     const check = task.spec.ContainerSpec?.Healthcheck;
     const command = healthCommand(check);
     if (check === undefined || command === undefined) return undefined;
-    return this.#ask(task, ports).then((setting) => {
-      const { env, ...place } = setting;
+    return this.#getExecContext(task, ports).then((execContext) => {
+      const { env, ...place } = execContext;
       const probe = async (timeoutMs: number, signal: AbortSignal): Promise<string | undefined> => {
         try {
-          const { exitCode, timedOut, output } = await this.#with.processes.run({ command, env, place, timeoutMs, keepBytes: HEALTH_OUTPUT_BYTES, signal });
+          const { exitCode, timedOut, output } = await this.#options.processes.run({ command, env, place, timeoutMs, keepBytes: HEALTH_OUTPUT_BYTES, signal });
           if (exitCode === 0) return undefined;
-          const said = output.kept.toString("utf8").trim();
-          return timedOut ? `no answer within ${timeoutMs / 1000} s` : said || `exit code ${exitCode ?? KILLED}`;
+          const outputText = output.kept.toString("utf8").trim();
+          return timedOut ? `no answer within ${timeoutMs / 1000} s` : outputText || `exit code ${exitCode ?? KILLED_EXIT_CODE}`;
         } catch (error) {
           return messageOf(error);
         }
       };
-      return new Health({ clock: this.#with.clock, check, probe });
+      return new ProcessHealthChecker({ clock: this.#options.clock, check, probe });
     });
   }
 
-  async #ask(task: TaskRow, ports: ProcessRecord["ports"]): Promise<Setting> {
-    return this.#setting(task, expanded(task, await this.#with.node()), ports);
+  async #getExecContext(task: TaskRow, ports: ProcessRecord["ports"]): Promise<ExecContext> {
+    return this.#buildExecContext(task, expandTaskSpec(task, await this.#options.node()), ports);
   }
 
-  /** Does something while a process lives, and looks after its output. Rejects with `unavailable` when the signal is given. */
-  async #while<T>(
+  /**
+   * Runs an operation while the process is alive, and maintains its logs meanwhile. Rejects with
+   * `unavailable` if the signal aborts.
+   */
+  async #whileAlive<T>(
     task: TaskRow,
     { record, signal }: { readonly record: ProcessRecord; readonly signal: AbortSignal },
     run: (over: AbortSignal) => Promise<T> | undefined,
@@ -261,10 +267,10 @@ export class ProcessDriver implements Driver {
     const end = (): void => over.abort();
     signal.addEventListener("abort", end, { once: true });
     if (signal.aborted) end();
-    const keeping = this.#keepOutput(task.id, over.signal);
+    const keeping = this.#maintainOutput(task.id, over.signal);
     try {
       const running = run(over.signal);
-      const result = running === undefined ? undefined : await Promise.race([running, this.#with.detached.ended(record, over.signal).then(() => undefined)]);
+      const result = running === undefined ? undefined : await Promise.race([running, this.#options.detached.ended(record, over.signal).then(() => undefined)]);
       if (signal.aborted) throw new KvorumError("unavailable", "No one is waiting for the process any more");
       return result;
     } finally {
@@ -275,23 +281,23 @@ export class ProcessDriver implements Driver {
   }
 
   /** Timestamps and rotates a task's output until the signal aborts, and once more after that. */
-  async #keepOutput(taskId: string, signal: AbortSignal): Promise<void> {
+  async #maintainOutput(taskId: string, signal: AbortSignal): Promise<void> {
     try {
-      await this.#output(taskId).keep(signal);
+      await this.#output(taskId).maintain(signal);
     } catch (error) {
       passBugs(error);
-      this.#with.logger.warn("Cannot limit the size of a task's output", { task: taskId, error: messageOf(error) });
+      this.#options.logger.warn("Cannot limit the size of a task's output", { task: taskId, error: messageOf(error) });
     }
   }
 
   /** Sends the task's stop signal, and waits for at most its grace period. */
-  async #end(task: TaskRow, record: ProcessRecord): Promise<void> {
-    const { detached, clock } = this.#with;
-    const { signal, graceMs } = stopPolicyOf(task);
-    if (record.fault !== "") await this.#folder(task.id).write(record);
+  async #terminate(task: TaskRow, record: ProcessRecord): Promise<void> {
+    const { detached, clock } = this.#options;
+    const { signal, graceMs } = getStopPolicy(task);
+    if (record.fault !== "") await this.#taskDirectory(task.id).write(record);
     const deadline = new AbortController();
     using _timer = clock.after(graceMs, () => deadline.abort());
-    const keeping = this.#keepOutput(task.id, deadline.signal);
+    const keeping = this.#maintainOutput(task.id, deadline.signal);
     try {
       await detached.stop(this.#supervised(task.id, record), signal, deadline.signal);
     } finally {
@@ -304,8 +310,8 @@ export class ProcessDriver implements Driver {
    * Kills the remaining processes of a task and releases its resources. Rejects with `unavailable`
    * while the main process survives, so that the task is not reported as stopped.
    */
-  async #clear(taskId: string, record: ProcessRecord): Promise<void> {
-    const { detached, limitedGroups, taskFiles, logger } = this.#with;
+  async #cleanUp(taskId: string, record: ProcessRecord): Promise<void> {
+    const { detached, limitedGroups, taskFiles, logger } = this.#options;
     const supervised = this.#supervised(taskId, record);
     await limitedGroups.remove(taskId);
     const survivors = await detached.killTree(supervised);
@@ -314,48 +320,52 @@ export class ProcessDriver implements Driver {
       const { pid } = await detached.outcome(supervised.folder);
       if (survivors.includes(pid)) throw new KvorumError("unavailable", `Process ${pid} has not exited after SIGKILL`);
     }
-    await Promise.all([taskFiles.remove(taskId), this.#keepOutput(taskId, AbortSignal.abort())]);
+    await Promise.all([taskFiles.remove(taskId), this.#maintainOutput(taskId, AbortSignal.abort())]);
     this.#ports.release(record.ports);
   }
 
   #supervised(id: string, record: ProcessRecord): SupervisedTask {
-    return { ...record, id, folder: this.#folder(id).path };
+    return { ...record, id, folder: this.#taskDirectory(id).path };
   }
 
-  async #facts(task: TaskRow, record: ProcessRecord): Promise<Facts> {
-    const { detached } = this.#with;
+  async #getRuntimeInfo(task: TaskRow, record: ProcessRecord): Promise<TaskRuntimeInfo> {
+    const { detached } = this.#options;
     const same = { containerId: "", ports: record.ports, address: "", hasHealthCheck: healthCommand(task.spec.ContainerSpec?.Healthcheck) !== undefined };
-    const { pid, exitCode } = await detached.outcome(this.#folder(task.id).path);
+    const { pid, exitCode } = await detached.outcome(this.#taskDirectory(task.id).path);
     if (exitCode === undefined && (await detached.isAlive(record))) return { ...same, pid, exitCode: 0 };
-    // Nobody has noted how it ended: it was killed with everything around it, or the machine went down.
-    return { ...same, pid: 0, exitCode: exitCode ?? KILLED };
+    // No exit code was recorded: the process was killed along with its supervisor, or the host went
+    // down.
+    return { ...same, pid: 0, exitCode: exitCode ?? KILLED_EXIT_CODE };
   }
 
-  #output(taskId: string): Output {
-    const { clock, growingFiles: files } = this.#with;
-    const output = this.#outputs.get(taskId) ?? new Output({ clock, files, folder: this.#folder(taskId).path });
+  #output(taskId: string): ProcessOutput {
+    const { clock, growingFiles: files } = this.#options;
+    const output = this.#outputs.get(taskId) ?? new ProcessOutput({ clock, files, folder: this.#taskDirectory(taskId).path });
     this.#outputs.set(taskId, output);
     return output;
   }
 
-  #folder(taskId: string): TaskFolder {
-    return new TaskFolder(this.#with.files, this.#with.folder, taskId);
+  #taskDirectory(taskId: string): TaskDirectory {
+    return new TaskDirectory(this.#options.files, this.#options.folder, taskId);
   }
 }
 
-function stopPolicyOf({ spec }: TaskRow): { readonly signal: string; readonly graceMs: number } {
+function getStopPolicy({ spec }: TaskRow): { readonly signal: string; readonly graceMs: number } {
   const { StopSignal: signal, StopGracePeriod: graceNs } = spec.ContainerSpec ?? {};
   return { signal: signal || "SIGTERM", graceMs: graceNs === undefined ? STOP_GRACE_MS : graceNs / 1e6 };
 }
 
-function restrictionsOf(spec: ContainerSpec): ProcessRestrictions | undefined {
+function getRestrictions(spec: ContainerSpec): ProcessRestrictions | undefined {
   const { Ulimits: limits = [], CapabilityAdd: capabilityAdd = [], CapabilityDrop: capabilityDrop = [] } = spec;
   const ulimits = limits.filter(isProcessUlimit).map(({ Name: name, Soft: soft, Hard: hard }) => ({ name, soft, hard }));
   return ulimits.length + capabilityAdd.length + capabilityDrop.length === 0 ? undefined : { ulimits, capabilityAdd, capabilityDrop };
 }
 
-/** Secrets and configs lie apart, each at the place that it asks for, never above. */
-function fileOf({ kind, target }: Payload): string {
+/**
+ * Returns a payload's relative path. Secrets and configs have separate directories, which a target
+ * cannot escape.
+ */
+function getPayloadPath({ kind, target }: Payload): string {
   const parts = target.split("/").filter((part) => part !== "" && part !== "." && part !== "..");
   return `${kind}s/${parts.join("/")}`;
 }

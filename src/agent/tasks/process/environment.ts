@@ -1,25 +1,28 @@
 import type { Account } from "../../../lib/platform/index.ts";
 import { type PortConfig, type TaskRow, taskName } from "../../../model/index.ts";
 import { resourceEnv } from "../docker/container.ts";
-import type { Expanded } from "../expanded.ts";
+import type { ExpandedSpec } from "../expand-spec.ts";
 
-/** What a process gets of the agent's own environment: where programs and the user's files are, and how to speak to people. No secret is among it. */
-const PASSED_ON = ["PATH", "HOME", "USER", "LOGNAME", "SHELL", "LANG", "LC_ALL", "LC_CTYPE", "TZ", "TMPDIR"];
+/**
+ * Variables that a process inherits from the agent: paths, user and locale. None of them holds a
+ * secret.
+ */
+const INHERITED_VARIABLES = ["PATH", "HOME", "USER", "LOGNAME", "SHELL", "LANG", "LC_ALL", "LC_CTYPE", "TZ", "TMPDIR"];
 
 export interface EnvironmentOptions {
-  /** The agent's. */
+  /** The agent's environment. */
   readonly own: Readonly<Record<string, string | undefined>>;
   readonly ports: readonly PortConfig[];
-  /** `undefined`: the agent's own. */
+  /** `undefined` for the agent's user. */
   readonly user: Account | undefined;
-  /** Where the task's secrets and configs are, if it has any. */
+  /** The directory of the task's secrets and configs, if it has any. */
   readonly files: string | undefined;
 }
 
-/** The whole environment of a task's process. Its specification wins. */
-export function environmentOf(task: TaskRow, { spec }: Expanded, { own, ports, user, files }: EnvironmentOptions): Readonly<Record<string, string>> {
+/** Builds the environment of a task's process. Variables from the spec take precedence. */
+export function buildProcessEnvironment(task: TaskRow, { spec }: ExpandedSpec, { own, ports, user, files }: EnvironmentOptions): Readonly<Record<string, string>> {
   const env: Record<string, string> = Object.create(null); // `__proto__` is a valid name.
-  for (const name of PASSED_ON) {
+  for (const name of INHERITED_VARIABLES) {
     const value = own[name];
     if (value !== undefined) env[name] = value;
   }

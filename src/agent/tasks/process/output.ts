@@ -1,10 +1,10 @@
 import { type Clock, type GrowingFiles, pause } from "../../../lib/platform/index.ts";
 import type { LogLine, TaskLogOptions } from "../../../model/index.ts";
-import { OUTPUT_LOOK_MS, OUTPUT_NOTE_MS, OUTPUT_POLL_MS } from "../limits.ts";
+import { OUTPUT_FALLBACK_POLL_MS, OUTPUT_TIMESTAMP_INTERVAL_MS, OUTPUT_POLL_MS } from "../limits.ts";
 import { StreamFile } from "./stream-file.ts";
 
 const LINE_END = 10;
-/** In a task's folder: the file a program writes to, by the stream that it stands for. */
+/** Log file names in a task's directory, by stream. */
 const FILES = { stdout: "output", stderr: "errors" } as const;
 type Stream = keyof typeof FILES;
 const STREAMS: readonly Stream[] = ["stdout", "stderr"];
@@ -12,44 +12,50 @@ const STREAMS: readonly Stream[] = ["stdout", "stderr"];
 export interface OutputOptions {
   readonly clock: Clock;
   readonly files: GrowingFiles;
-  /** Of the task. */
+  /** The task's directory. */
   readonly folder: string;
 }
 
-/** What a process has written. The program writes to plain files, so that it needs nobody. All who keep or read them have to share this object. */
-export class Output {
-  readonly #with: OutputOptions;
+/**
+ * The logs of a process. It writes directly to files, so logging does not depend on the agent. All
+ * readers and the rotation loop must share one instance.
+ */
+export class ProcessOutput {
+  readonly #options: OutputOptions;
   readonly #files: Readonly<Record<Stream, StreamFile>>;
 
   constructor(options: OutputOptions) {
-    this.#with = options;
-    const fileOf = (stream: Stream): StreamFile => new StreamFile(options, `${options.folder}/${FILES[stream]}`);
-    this.#files = { stdout: fileOf("stdout"), stderr: fileOf("stderr") };
+    this.#options = options;
+    const openStreamFile = (stream: Stream): StreamFile => new StreamFile(options, `${options.folder}/${FILES[stream]}`);
+    this.#files = { stdout: openStreamFile("stdout"), stderr: openStreamFile("stderr") };
   }
 
-  /** Notes times and keeps the files within bounds until the signal is given. */
-  async keep(signal: AbortSignal): Promise<void> {
-    const { clock } = this.#with;
-    using changes = new Changes(this.#with);
+  /** Records timestamps and rotates the files until the signal aborts. */
+  async maintain(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#options;
+    using changes = new OutputWatcher(this.#options);
     for (let isOver = false; ; ) {
-      for (const stream of STREAMS) await this.#files[stream].note();
+      for (const stream of STREAMS) await this.#files[stream].recordTimestamp();
       if (isOver) return;
-      await pause(clock, OUTPUT_NOTE_MS, signal);
+      await pause(clock, OUTPUT_TIMESTAMP_INTERVAL_MS, signal);
       await changes.next(signal);
-      isOver = signal.aborted; // once more: the last words count
+      isOver = signal.aborted; // Run once more to capture the final output.
     }
   }
 
-  /** Its lines in the order of their times, some at a time; with `follow` also those to come, until `isOver` says that none will. */
-  async *lines(wish: TaskLogOptions, { isOver, signal }: { isOver(): Promise<boolean>; readonly signal: AbortSignal }): AsyncGenerator<readonly LogLine[]> {
-    using changes = new Changes(this.#with);
-    const readers = STREAMS.filter((stream) => wish[stream]).map((stream) => new StreamReader(this.#with.clock, this.#files[stream], stream));
-    const isWanted = ({ at }: LogLine): boolean => at >= wish.sinceMs && (wish.untilMs === 0 || at <= wish.untilMs);
+  /**
+   * Yields batches of lines in timestamp order. With `follow`, continues until `isOver` returns
+   * true.
+   */
+  async *lines(options: TaskLogOptions, { isOver, signal }: { isOver(): Promise<boolean>; readonly signal: AbortSignal }): AsyncGenerator<readonly LogLine[]> {
+    using changes = new OutputWatcher(this.#options);
+    const readers = STREAMS.filter((stream) => options[stream]).map((stream) => new StreamReader(this.#options.clock, this.#files[stream], stream));
+    const isWanted = ({ at }: LogLine): boolean => at >= options.sinceMs && (options.untilMs === 0 || at <= options.untilMs);
     for (let first = true; !signal.aborted; first = false) {
-      const over = !wish.follow || (await isOver());
+      const over = !options.follow || (await isOver());
       const read = await Promise.all(readers.map((reader) => reader.next({ toEnd: over })));
-      const lines = merged(read).filter(isWanted);
-      const shown = first && wish.tail >= 0 ? lines.slice(Math.max(0, lines.length - wish.tail)) : lines;
+      const lines = mergeByTime(read).filter(isWanted);
+      const shown = first && options.tail >= 0 ? lines.slice(Math.max(0, lines.length - options.tail)) : lines;
       if (shown.length > 0) yield shown;
       if (over) return;
       await changes.next(signal);
@@ -57,8 +63,11 @@ export class Output {
   }
 }
 
-/** Lines of several streams by their times. Those of one stream stay in their order, also when the clock was set back in between. */
-function merged(streams: readonly (readonly LogLine[])[]): readonly LogLine[] {
+/**
+ * Merges two streams by timestamp. Each stream keeps its own order, even if the clock went
+ * backwards.
+ */
+function mergeByTime(streams: readonly (readonly LogLine[])[]): readonly LogLine[] {
   const [one = [], other = []] = streams;
   if (other.length === 0) return one;
   const lines: LogLine[] = [];
@@ -70,17 +79,17 @@ function merged(streams: readonly (readonly LogLine[])[]): readonly LogLine[] {
   return lines.concat(other.slice(next));
 }
 
-/** Waits for a program to write. */
-class Changes implements Disposable {
+/** Waits for changes to the log files. */
+class OutputWatcher implements Disposable {
   readonly #clock: Clock;
   readonly #watching: Disposable | undefined;
-  #fresh = false;
+  #hasChanged = false;
   #wake: () => void = () => undefined;
 
   constructor({ clock, files, folder }: OutputOptions) {
     this.#clock = clock;
     this.#watching = files.watch(folder, () => {
-      this.#fresh = true;
+      this.#hasChanged = true;
       this.#wake();
     });
   }
@@ -89,26 +98,26 @@ class Changes implements Disposable {
     this.#watching?.[Symbol.dispose]();
   }
 
-  /** Resolves when something may have been written since the last time, or when the signal is given. */
+  /** Resolves when there may be new output since the last call, or when the signal aborts. */
   async next(signal: AbortSignal): Promise<void> {
-    if (!this.#fresh) {
+    if (!this.#hasChanged) {
       const waiting = new AbortController();
       this.#wake = () => waiting.abort();
       signal.addEventListener("abort", this.#wake, { once: true });
       if (signal.aborted) waiting.abort();
-      await pause(this.#clock, this.#watching === undefined ? OUTPUT_POLL_MS : OUTPUT_LOOK_MS, waiting.signal);
+      await pause(this.#clock, this.#watching === undefined ? OUTPUT_POLL_MS : OUTPUT_FALLBACK_POLL_MS, waiting.signal);
       signal.removeEventListener("abort", this.#wake);
     }
-    this.#fresh = false;
+    this.#hasChanged = false;
   }
 }
 
-/** Reads one stream from where it has stopped. */
+/** Reads one stream incrementally. */
 class StreamReader {
   readonly #clock: Clock;
   readonly #file: StreamFile;
   readonly #stream: Stream;
-  /** Place of the next line; `undefined`: nothing has been read yet. */
+  /** Offset of the next line, or `undefined` before the first read. */
   #next: number | undefined;
 
   constructor(clock: Clock, file: StreamFile, stream: Stream) {
@@ -117,10 +126,10 @@ class StreamReader {
     this.#stream = stream;
   }
 
-  /** Lines that are new; `toEnd`: also what has no line end yet. */
+  /** Returns the new lines. With `toEnd`, includes a final unterminated line. */
   async next({ toEnd }: { readonly toEnd: boolean }): Promise<readonly LogLine[]> {
     const { from, bytes, notes } = await this.#file.read(this.#next);
-    // What comes while somebody waits comes now.
+    // While following, new output is stamped with the current time.
     const times = this.#next === undefined ? notes : [{ from, at: this.#clock.wall() }];
     const lines: LogLine[] = [];
     let time = 0;

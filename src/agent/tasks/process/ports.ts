@@ -1,14 +1,14 @@
 import { type Network, parseAddress, type Random } from "../../../lib/platform/index.ts";
 import type { ContainerSpec, PortConfig, TaskRow } from "../../../model/index.ts";
-import { TaskFault } from "../fault.ts";
+import { TaskError } from "../errors.ts";
 import { PROCESS_PORT_FIRST, PROCESS_PORT_LAST } from "../limits.ts";
 
-/** Gives processes ports of this node, none twice. */
+/** Allocates unique host ports to process tasks. */
 export class ProcessPorts {
   readonly #network: Network;
   readonly #random: Random;
-  /** Of processes that may not listen yet. */
-  readonly #given = new Set<number>();
+  /** Allocated ports, tracked because their processes may not be listening yet. */
+  readonly #allocated = new Set<number>();
 
   constructor({ network, random }: { readonly network: Network; readonly random: Random }) {
     this.#network = network;
@@ -16,13 +16,14 @@ export class ProcessPorts {
   }
 
   /**
-   * The ports that a task is to listen at: one for each that its service publishes, or one of its own. The first is its `PORT`. What is published on all nodes leads to
-   * a port that is chosen here, the same for TCP and UDP.
+   * Allocates one port for each published port of a task, or a single port if it has none. The
+   * first becomes its `PORT`. Ingress ports are forwarded to a port chosen here, the same for TCP
+   * and UDP.
    */
   async take(task: TaskRow, spec: ContainerSpec): Promise<readonly PortConfig[]> {
     const own = spec.Env?.findLast((line) => line.startsWith("PORT="))?.slice("PORT=".length) ?? "";
-    const wanted = /^\d{1,5}$/.test(own) ? Number(own) : 0;
-    if (task.ports.length === 0) return [tcp(wanted || (await this.#free()))];
+    const requested = /^\d{1,5}$/.test(own) ? Number(own) : 0;
+    if (task.ports.length === 0) return [tcp(requested || (await this.#allocateFree()))];
     const taken: PortConfig[] = [];
     const chosen = new Map<number, number>();
     for (const port of task.ports) {
@@ -30,11 +31,11 @@ export class ProcessPorts {
       if (PublishMode === "host") {
         if (PublishedPort !== 0 && Protocol !== "udp" && !(await this.#isFree(PublishedPort))) {
           this.release(taken);
-          throw new TaskFault(`port ${PublishedPort} is already in use on this node`);
+          throw new TaskError(`port ${PublishedPort} is already in use on this node`);
         }
-        taken.push({ ...port, PublishedPort: PublishedPort || (await this.#free()) });
+        taken.push({ ...port, PublishedPort: PublishedPort || (await this.#allocateFree()) });
       } else {
-        const number = chosen.get(TargetPort) ?? ((taken.length === 0 && wanted) || (await this.#free()));
+        const number = chosen.get(TargetPort) ?? ((taken.length === 0 && requested) || (await this.#allocateFree()));
         chosen.set(TargetPort, number);
         taken.push({ Protocol, TargetPort, PublishedPort: number, PublishMode: "host" });
       }
@@ -43,18 +44,18 @@ export class ProcessPorts {
   }
 
   release(ports: readonly PortConfig[]): void {
-    for (const { PublishedPort } of ports) this.#given.delete(PublishedPort ?? 0);
+    for (const { PublishedPort } of ports) this.#allocated.delete(PublishedPort ?? 0);
   }
 
-  async #free(): Promise<number> {
+  async #allocateFree(): Promise<number> {
     for (let tries = 0; tries <= PROCESS_PORT_LAST - PROCESS_PORT_FIRST; tries++) {
       const port = PROCESS_PORT_FIRST + this.#random.int(PROCESS_PORT_LAST - PROCESS_PORT_FIRST + 1);
-      if (this.#given.has(port)) continue;
-      this.#given.add(port);
+      if (this.#allocated.has(port)) continue;
+      this.#allocated.add(port);
       if (await this.#isFree(port)) return port;
-      this.#given.delete(port);
+      this.#allocated.delete(port);
     }
-    throw new TaskFault(`no port between ${PROCESS_PORT_FIRST} and ${PROCESS_PORT_LAST} is free on this node`);
+    throw new TaskError(`no port between ${PROCESS_PORT_FIRST} and ${PROCESS_PORT_LAST} is free on this node`);
   }
 
   async #isFree(port: number): Promise<boolean> {
@@ -65,7 +66,7 @@ export class ProcessPorts {
       });
       return parseAddress(listener.address).port === port;
     } catch {
-      return false; // somebody listens there, or nobody may
+      return false; // The port is in use, or binding it is not permitted.
     }
   }
 }

@@ -3,15 +3,15 @@ import { isJsonArray, isJsonObject, type JsonObject, writeJson } from "../../../
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import type { PortConfig } from "../../../model/index.ts";
 
-/** What has to be known of a process after a restart of the agent. */
+/** The persisted state of a process, which the agent needs after a restart. */
 export interface ProcessRecord extends DetachedProcess {
   readonly ports: readonly PortConfig[];
-  /** Why this agent ended it; empty: it did not. */
+  /** Why the agent terminated the process, or empty if it did not. */
   readonly fault: string;
 }
 
-/** Everything that a task has on this machine, but its secrets and configs: one folder. */
-export class TaskFolder {
+/** The directory that holds all of a task's local state except its secrets and configs. */
+export class TaskDirectory {
   readonly path: string;
   readonly #files: Files;
 
@@ -20,7 +20,7 @@ export class TaskFolder {
     this.path = `${parent}/${taskId}`;
   }
 
-  make(): Promise<void> {
+  create(): Promise<void> {
     return this.#files.makeFolder(this.path, { private: true });
   }
 
@@ -33,7 +33,7 @@ export class TaskFolder {
     await this.#files.replace(`${this.path}/process.json`, Buffer.from(writeJson(value)));
   }
 
-  /** `undefined`: the task was never started. */
+  /** Reads the record. Returns `undefined` if the task was never started. */
   async read(): Promise<ProcessRecord | undefined> {
     const bytes = await this.#files.read(`${this.path}/process.json`);
     const value = bytes === undefined ? undefined : parseJson(bytes.toString("utf8"));

@@ -1,35 +1,39 @@
 import type { Clock, GrowingFiles } from "../../../lib/platform/index.ts";
 import { SerialQueue } from "../../../lib/util/serial-queue.ts";
-import { OUTPUT_MAX_BYTES, OUTPUT_MAX_NOTES } from "../limits.ts";
+import { OUTPUT_MAX_BYTES, OUTPUT_MAX_TIMESTAMPS } from "../limits.ts";
 
-/** From a place on, bytes came at this time. */
-export interface Note {
+/** Records that the bytes from offset `from` were written at time `at`. */
+export interface TimestampMark {
   readonly from: number;
   readonly at: number;
 }
 
-export interface Written {
-  /** Place of the first byte. */
+export interface StreamContent {
+  /** Offset of the first byte. */
   readonly from: number;
   readonly bytes: Buffer;
-  readonly notes: readonly Note[];
+  readonly notes: readonly TimestampMark[];
 }
 
 /**
- * What a process writes to one of its streams: the file that it writes to, the file before that one, and beside each when which part of it came.
+ * The log of one output stream: the current file, one rotated file, and a timestamp index for each.
  *
- * Places are counted from where the present file began when this object was made. So they stay the same when the beginning of the file is moved to the older one.
+ * Offsets are relative to the start of the current file at the time this object was created, so
+ * they stay valid across rotations.
  */
 export class StreamFile {
   readonly #clock: Clock;
   readonly #files: GrowingFiles;
   readonly #path: string;
-  /** Nobody reads while the files are moved. Each reader waits for one read at most. */
-  readonly #turns = new SerialQueue(Number.POSITIVE_INFINITY);
-  /** Place of the present file's beginning. */
+  /** Serializes reads and rotation. Each reader queues at most one read. */
+  readonly #queue = new SerialQueue(Number.POSITIVE_INFINITY);
+  /** Offset at which the current file starts. */
   #begin = 0;
-  /** How much of the present file has a time, and how many times there are; `undefined`: what an earlier life of this agent has noted. */
-  #noted: { readonly size: number; readonly notes: number } | undefined;
+  /**
+   * How many bytes of the current file are timestamped, and the number of timestamps. `undefined`
+   * until loaded from disk.
+   */
+  #indexed: { readonly size: number; readonly notes: number } | undefined;
 
   constructor({ clock, files }: { readonly clock: Clock; readonly files: GrowingFiles }, path: string) {
     this.#clock = clock;
@@ -37,74 +41,79 @@ export class StreamFile {
     this.#path = path;
   }
 
-  /** Notes the time of what is new, and keeps the files within bounds. */
-  note(): Promise<void> {
-    return this.#turns.run(async () => {
-      this.#noted ??= await this.#found();
-      const { size: before, notes } = this.#noted;
+  /** Timestamps new output and rotates the file if needed. */
+  recordTimestamp(): Promise<void> {
+    return this.#queue.run(async () => {
+      this.#indexed ??= await this.#loadIndexState();
+      const { size: before, notes } = this.#indexed;
       const size = await this.#files.size(this.#path);
-      // What was written while nobody looked may be too long all the same.
+      // Output written while the file was unmonitored may already exceed the limit.
       if (size === before && size <= OUTPUT_MAX_BYTES) return;
-      const from = size < before ? 0 : before; // a program can empty its file: `> /dev/stdout` in a shell does
-      await this.#files.append(timesOf(this.#path), `${from} ${this.#clock.wall()}\n`);
-      this.#noted = size <= OUTPUT_MAX_BYTES && notes < OUTPUT_MAX_NOTES ? { size, notes: notes + 1 } : await this.#move(size);
+      // A program can truncate its log, for example with `> /dev/stdout` in a shell.
+      const from = size < before ? 0 : before;
+      await this.#files.append(timestampsPath(this.#path), `${from} ${this.#clock.wall()}\n`);
+      this.#indexed = size <= OUTPUT_MAX_BYTES && notes < OUTPUT_MAX_TIMESTAMPS ? { size, notes: notes + 1 } : await this.#rotate(size);
     });
   }
 
-  /** What is kept from a place on; without one all of it. Where that is gone, it begins with the first line that is kept. */
-  read(place = Number.NEGATIVE_INFINITY): Promise<Written> {
-    return this.#turns.run(async () => {
-      const older = olderOf(this.#path);
-      const present = await this.#part(this.#path, this.#begin, place);
-      if (place >= this.#begin) return present;
-      const before = await this.#part(older, this.#begin - (await this.#files.size(older)), place);
-      return { from: before.from, bytes: Buffer.concat([before.bytes, present.bytes]), notes: before.notes.concat(present.notes) };
+  /**
+   * Reads the retained output from an offset, or all of it by default. If that offset was rotated
+   * out, starts at the first retained line.
+   */
+  read(position = Number.NEGATIVE_INFINITY): Promise<StreamContent> {
+    return this.#queue.run(async () => {
+      const older = rotatedPath(this.#path);
+      const current = await this.#readPart(this.#path, this.#begin, position);
+      if (position >= this.#begin) return current;
+      const before = await this.#readPart(older, this.#begin - (await this.#files.size(older)), position);
+      return { from: before.from, bytes: Buffer.concat([before.bytes, current.bytes]), notes: before.notes.concat(current.notes) };
     });
   }
 
-  async #found(): Promise<{ readonly size: number; readonly notes: number }> {
-    const notes = await this.#notes(this.#path);
+  async #loadIndexState(): Promise<{ readonly size: number; readonly notes: number }> {
+    const notes = await this.#readTimestamps(this.#path);
     return { size: notes.length === 0 ? 0 : await this.#files.size(this.#path), notes: notes.length };
   }
 
-  async #move(size: number): Promise<{ readonly size: number; readonly notes: number }> {
-    const notes = await this.#notes(this.#path);
-    const { from, to } = await this.#files.moveBeginning(this.#path, olderOf(this.#path), OUTPUT_MAX_BYTES);
-    const rest = notesOf(notes, to, Number.POSITIVE_INFINITY);
-    await this.#files.replace(timesOf(olderOf(this.#path)), textOf(notesOf(notes, from, to)));
-    await this.#files.replace(timesOf(this.#path), textOf(rest));
+  async #rotate(size: number): Promise<{ readonly size: number; readonly notes: number }> {
+    const notes = await this.#readTimestamps(this.#path);
+    const { from, to } = await this.#files.moveBeginning(this.#path, rotatedPath(this.#path), OUTPUT_MAX_BYTES);
+    const rest = sliceTimestamps(notes, to, Number.POSITIVE_INFINITY);
+    await this.#files.replace(timestampsPath(rotatedPath(this.#path)), formatTimestamps(sliceTimestamps(notes, from, to)));
+    await this.#files.replace(timestampsPath(this.#path), formatTimestamps(rest));
     this.#begin += to;
     return { size: Math.max(0, size - to), notes: rest.length };
   }
 
-  /** Of a file that begins at the place `begin`: what stands there from `place` on. */
-  async #part(path: string, begin: number, place: number): Promise<Written> {
-    const from = Math.max(0, place - begin);
-    const start = from > (await this.#files.size(path)) ? 0 : from; // the program has emptied it
+  /** Reads from `position` in a file that starts at offset `begin`. */
+  async #readPart(path: string, begin: number, position: number): Promise<StreamContent> {
+    const from = Math.max(0, position - begin);
+    // The program truncated the file.
+    const start = from > (await this.#files.size(path)) ? 0 : from;
     const bytes = await this.#files.read(path, start);
-    const notes = (await this.#notes(path)).map(({ from: offset, at }) => ({ from: begin + offset, at }));
+    const notes = (await this.#readTimestamps(path)).map(({ from: offset, at }) => ({ from: begin + offset, at }));
     return { from: begin + start, bytes, notes };
   }
 
-  async #notes(path: string): Promise<readonly Note[]> {
-    const lines = (await this.#files.read(timesOf(path), 0)).toString("latin1").split("\n").slice(0, -1);
+  async #readTimestamps(path: string): Promise<readonly TimestampMark[]> {
+    const lines = (await this.#files.read(timestampsPath(path), 0)).toString("latin1").split("\n").slice(0, -1);
     return lines.map((line) => line.split(" ")).map(([from, at]) => ({ from: Number(from), at: Number(at) }));
   }
 }
 
-/** Those that concern a part of a file, counted from where it begins. */
-function notesOf(notes: readonly Note[], begin: number, end: number): readonly Note[] {
+/** Returns the timestamps for a byte range, relative to its start. */
+function sliceTimestamps(notes: readonly TimestampMark[], begin: number, end: number): readonly TimestampMark[] {
   return notes.filter(({ from }, at) => from < end && (notes[at + 1]?.from ?? end) > begin).map(({ from, at }) => ({ from: Math.max(0, from - begin), at }));
 }
 
-function textOf(notes: readonly Note[]): string {
+function formatTimestamps(notes: readonly TimestampMark[]): string {
   return notes.map(({ from, at }) => `${from} ${at}\n`).join("");
 }
 
-function timesOf(path: string): string {
+function timestampsPath(path: string): string {
   return `${path}.times`;
 }
 
-function olderOf(path: string): string {
+function rotatedPath(path: string): string {
   return `${path}.1`;
 }

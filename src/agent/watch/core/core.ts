@@ -1,33 +1,36 @@
 import { assert, unreachable } from "../../../lib/util/assert.ts";
 import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import { RETRY_BASE_MS, RETRY_MAX_MS, UNBLOCKED_PAUSE_MS } from "./limits.ts";
-import { shaped } from "./shape.ts";
-import type { Seen, WatchEffect, WatchEvent, WatchPlan } from "./types.ts";
+import { applyOutputSchema } from "./schema.ts";
+import type { WatchCheckpoint, WatchEffect, WatchEvent, WatchPlan } from "./types.ts";
 
 export interface WatchOptions {
   readonly plan: WatchPlan;
-  /** Makes a short text that stands for a long one. */
+  /** Hashes a result for change detection. */
   readonly digest: (text: string) => string;
-  /** What was seen before this watch began; `undefined`: nothing. */
-  readonly seen: Seen | undefined;
-  /** Whether the handler gets the first answer although it was seen before; of events, also although there are none. */
+  /** State saved by a previous run, if any. */
+  readonly seen: WatchCheckpoint | undefined;
+  /**
+   * Whether to pass the first result to the handler even if it is unchanged or, for event watches,
+   * empty.
+   */
   readonly fireAtStart: boolean;
 }
 
 /**
- * The rules of one watch. A question is asked until its answer changes, then the handler gets it, then the next one is asked: so the handler runs for
- * changes only, one run at a time, and what changes meanwhile comes with the next run.
+ * The state machine of one watch. It repeats a blocking query and runs the handler when the result
+ * changes. Handler runs never overlap; changes during a run are delivered in the next one.
  */
 export class WatchCore {
   readonly #plan: WatchPlan;
   readonly #digest: (text: string) => string;
-  #seen: Seen | undefined;
-  /** The first answer goes to the handler, whatever was seen before. */
+  #seen: WatchCheckpoint | undefined;
+  /** Whether the next result goes to the handler even if it is unchanged. */
   #unconditional: boolean;
-  /** What to wait from; `undefined`: the next question is answered at once. */
+  /** Index for the next blocking query, or `undefined` to query without blocking. */
   #index: string | undefined;
-  /** What is with the handler. */
-  #handling: Seen | undefined;
+  /** The state to save once the running handler finishes. */
+  #handling: WatchCheckpoint | undefined;
   #failures = 0;
 
   constructor({ plan, digest, seen, fireAtStart }: WatchOptions) {
@@ -41,9 +44,9 @@ export class WatchCore {
     switch (event.kind) {
       case "begin":
       case "waited":
-        return [this.#ask()];
+        return [this.#nextQuery()];
       case "answered":
-        return this.#answered(event.index, event.value);
+        return this.#handleResult(event.index, event.value);
       case "failed":
         return this.#failed();
       case "handled":
@@ -53,30 +56,31 @@ export class WatchCore {
     }
   }
 
-  #answered(index: string, value: JsonValue): readonly WatchEffect[] {
+  #handleResult(index: string, value: JsonValue): readonly WatchEffect[] {
     this.#failures = 0;
     const before = this.#index;
-    // Nothing new after the longest wait, or an agent that does not let one wait: then this must not go round and round.
+    // The query timed out or the agent does not block. Pause to avoid a busy loop.
     if (index === before) return [{ kind: "wait", ms: UNBLOCKED_PAUSE_MS, failed: false }];
-    // One that went back is that of a restored store: begin anew. That of events has no order.
+    // Reset if the index went backward, which indicates a snapshot restore. Event indexes are
+    // unordered.
     this.#index = this.#ordered && before !== undefined && BigInt(index) < BigInt(before) ? undefined : index;
     const isEvent = this.#plan.type === "event";
-    const fresh = isEvent ? this.#freshEvents(value) : value;
+    const fresh = isEvent ? this.#getNewEvents(value) : value;
     const known = isEvent && isJsonArray(fresh) && fresh.length === 0;
-    const shown = fresh === null ? null : shaped(fresh, this.#plan.shape);
-    const text = writeJson(shown);
+    const normalized = fresh === null ? null : applyOutputSchema(fresh, this.#plan.shape);
+    const text = writeJson(normalized);
     const digest = this.#digest(text);
-    if (!this.#unconditional && (known || (!isEvent && digest === this.#seen?.digest))) return [this.#ask()];
+    if (!this.#unconditional && (known || (!isEvent && digest === this.#seen?.digest))) return [this.#nextQuery()];
     this.#unconditional = false;
-    this.#handling = { digest, event: isEvent && isJsonArray(fresh) ? idOf(fresh.at(-1)) || (this.#seen?.event ?? "") : "" };
-    return [{ kind: "handle", index, value: shown, text }];
+    this.#handling = { digest, event: isEvent && isJsonArray(fresh) ? getEventId(fresh.at(-1)) || (this.#seen?.event ?? "") : "" };
+    return [{ kind: "handle", index, value: normalized, text }];
   }
 
   #handled(): readonly WatchEffect[] {
     assert(this.#handling !== undefined, "a handler that ended had begun");
     this.#seen = this.#handling;
     this.#handling = undefined;
-    return [{ kind: "remember", seen: this.#seen }, this.#ask()];
+    return [{ kind: "remember", seen: this.#seen }, this.#nextQuery()];
   }
 
   #failed(): readonly WatchEffect[] {
@@ -85,14 +89,16 @@ export class WatchCore {
     return [{ kind: "wait", ms: Math.min(RETRY_BASE_MS * this.#failures * this.#failures, RETRY_MAX_MS), failed: true }];
   }
 
-  /** Events that came after the one that was seen last; all when that one is not kept any more. */
-  #freshEvents(value: JsonValue): readonly JsonValue[] {
+  /**
+   * Returns the events after the last one handled, or all of them if that one is no longer listed.
+   */
+  #getNewEvents(value: JsonValue): readonly JsonValue[] {
     const events = isJsonArray(value) ? value : [];
-    const known = events.findIndex((event) => idOf(event) !== "" && idOf(event) === this.#seen?.event);
+    const known = events.findIndex((event) => getEventId(event) !== "" && getEventId(event) === this.#seen?.event);
     return events.slice(known + 1);
   }
 
-  #ask(): WatchEffect {
+  #nextQuery(): WatchEffect {
     return { kind: "ask", index: this.#index };
   }
 
@@ -101,6 +107,6 @@ export class WatchCore {
   }
 }
 
-function idOf(event: JsonValue | undefined): string {
+function getEventId(event: JsonValue | undefined): string {
   return isJsonObject(event) ? String(event["ID"] ?? "") : "";
 }

@@ -1,4 +1,4 @@
 export { WatchCore, type WatchOptions } from "./core.ts";
-export { Parameters, WatchFault } from "./parameters.ts";
-export { type Common, isConnect, nothingLeft, takeCommon, takePlan } from "./plan.ts";
-export type { Question, Seen, WatchEffect, WatchEvent, WatchPlan } from "./types.ts";
+export { WatchParameters, WatchConfigError } from "./parameters.ts";
+export { type CommonWatchParams, isConnectWatchType, rejectUnknownWatchParams, parseCommonWatchParams, parseWatchPlan } from "./plan.ts";
+export type { Question, WatchCheckpoint, WatchEffect, WatchEvent, WatchPlan } from "./types.ts";

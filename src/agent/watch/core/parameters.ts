@@ -1,79 +1,79 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { isJsonArray, type JsonValue } from "../../../lib/util/json.ts";
 
-/** A watch that cannot be meant; the texts are Consul's. */
-export class WatchFault extends KvorumError {
-  override readonly name = "WatchFault";
+/** An invalid watch definition. The messages match Consul's. */
+export class WatchConfigError extends KvorumError {
+  override readonly name = "WatchConfigError";
   constructor(message: string) {
     super("config", message);
   }
 }
 
-/** The parameters of a watch, taken out one by one: what is left at the end is nobody's. */
-export class Parameters {
-  readonly #left: Map<string, JsonValue>;
+/** A watch's parameters, consumed one at a time so that unknown ones can be detected. */
+export class WatchParameters {
+  readonly #remaining: Map<string, JsonValue>;
 
-  constructor(given: Readonly<Record<string, JsonValue | undefined>>) {
-    this.#left = new Map(Object.entries(given).flatMap(([name, value]) => (value === undefined || value === null ? [] : [[name, value] as const])));
+  constructor(input: Readonly<Record<string, JsonValue | undefined>>) {
+    this.#remaining = new Map(Object.entries(input).flatMap(([name, value]) => (value === undefined || value === null ? [] : [[name, value] as const])));
   }
 
   has(name: string): boolean {
-    return this.#left.has(name);
+    return this.#remaining.has(name);
   }
 
   peek(name: string): JsonValue | undefined {
-    return this.#left.get(name);
+    return this.#remaining.get(name);
   }
 
   take(name: string): JsonValue | undefined {
-    const value = this.#left.get(name);
-    this.#left.delete(name);
+    const value = this.#remaining.get(name);
+    this.#remaining.delete(name);
     return value;
   }
 
   text(name: string): string {
-    const value = this.#left.get(name);
+    const value = this.#remaining.get(name);
     if (value === undefined) return "";
-    if (typeof value !== "string") throw new WatchFault(`Expecting ${name} to be a string`);
-    this.#left.delete(name);
+    if (typeof value !== "string") throw new WatchConfigError(`Expecting ${name} to be a string`);
+    this.#remaining.delete(name);
     return value;
   }
 
   flag(name: string): boolean {
-    const value = this.#left.get(name);
+    const value = this.#remaining.get(name);
     if (value === undefined) return false;
-    if (typeof value !== "boolean") throw new WatchFault(`Expecting ${name} to be a boolean`);
-    this.#left.delete(name);
+    if (typeof value !== "boolean") throw new WatchConfigError(`Expecting ${name} to be a boolean`);
+    this.#remaining.delete(name);
     return value;
   }
 
-  /** A text alone counts as a list of one. */
+  /** Consumes a list of strings. A single string is treated as a list of one. */
   texts(name: string): readonly string[] {
-    const value = this.#left.get(name);
+    const value = this.#remaining.get(name);
     if (value === undefined) return [];
     const list = isJsonArray(value) ? value : [value];
-    if (!list.every((each) => typeof each === "string")) throw new WatchFault(`Expecting ${name} to be a string or []string`);
-    this.#left.delete(name);
+    if (!list.every((each) => typeof each === "string")) throw new WatchConfigError(`Expecting ${name} to be a string or []string`);
+    this.#remaining.delete(name);
     return list;
   }
 
-  /** The names of what nobody took, sorted. */
-  get left(): readonly string[] {
-    return [...this.#left.keys()].sort();
+  /** The sorted names of unconsumed parameters. */
+  get remaining(): readonly string[] {
+    return [...this.#remaining.keys()].sort();
   }
 
-  /** What nobody took, as Go prints it in errors. */
+  /** Formats the unconsumed parameters as Go does in error messages. */
   toString(): string {
-    return goSyntax(Object.fromEntries(this.#left));
+    return goSyntax(Object.fromEntries(this.#remaining));
   }
 }
 
-/** Go's `%#v` of JSON. */
+/** Formats a JSON value like Go's `%#v`. */
 function goSyntax(value: JsonValue): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (value === null) return "interface {}(nil)";
   if (typeof value !== "object") return String(value);
-  // Consul unwraps lists of one before it looks
+  // Consul unwraps single-element lists first.
   if (isJsonArray(value)) return value.length === 1 ? goSyntax(value[0] ?? null) : `[]interface {}{${value.map(goSyntax).join(", ")}}`;
   const members = Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1));
   return `map[string]interface {}{${members.map(([key, each]) => `${JSON.stringify(key)}:${goSyntax(each ?? null)}`).join(", ")}}`;

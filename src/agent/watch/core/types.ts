@@ -1,48 +1,48 @@
 import type { JsonValue } from "../../../lib/util/json.ts";
-import type { Shape } from "./shape.ts";
+import type { WatchOutputSchema } from "./schema.ts";
 
-/** What a watch asks an agent, again and again. */
+/** The HTTP query that a watch repeats. */
 export interface Question {
   readonly path: string;
   readonly query: Readonly<Record<string, string | boolean | readonly string[] | undefined>>;
-  /** How one waits for the next answer: by index, or by the hash of what is shown. */
+  /** Whether the query blocks on an index or on a content hash. */
   readonly blocking: "index" | "hash";
-  /** Whether there being nothing (404) is an answer. */
+  /** Whether a 404 is a valid result. */
   readonly mayBeAbsent: boolean;
 }
 
-/** A watch that was read: what it asks, and how the answer is shown to handlers. Consul docs, watches. */
+/** A parsed watch: its query and the schema of the handler's input. */
 export interface WatchPlan {
   readonly type: string;
   readonly question: Question;
-  /** Empty: the agent's own. */
+  /** The ACL token, or empty to use the agent's. */
   readonly token: string;
-  readonly shape: Shape;
+  readonly shape: WatchOutputSchema;
 }
 
-/** What was seen last; it may be kept over a restart. */
-export interface Seen {
-  /** Stands for the text that the handler had; empty: none. */
+/** The last handled result of a watch, which may be persisted across restarts. */
+export interface WatchCheckpoint {
+  /** Digest of the last handler input, or empty if none. */
   readonly digest: string;
-  /** Id of the last event that the handler had, of watches of type `event`; empty: none. */
+  /** For `event` watches, the ID of the last handled event, or empty if none. */
   readonly event: string;
 }
 
-/** What happens to a watch. */
+/** An input to the watch state machine. */
 export type WatchEvent =
   | { readonly kind: "begin" }
-  /** `value` is `null` where there was nothing. */
+  /** `value` is `null` if the resource does not exist. */
   | { readonly kind: "answered"; readonly index: string; readonly value: JsonValue }
   | { readonly kind: "failed" }
   | { readonly kind: "handled" }
   | { readonly kind: "waited" };
 
-/** What a watch wants done; the last one of a list is what its next event answers. */
+/** An action for the driver to perform. The last effect of a step produces the next event. */
 export type WatchEffect =
-  /** `index` `undefined`: whatever there is, at once. */
+  /** Run the query, without blocking if `index` is `undefined`. */
   | { readonly kind: "ask"; readonly index: string | undefined }
-  /** `value` and, as compact JSON, `text` are the same. */
+  /** Run the handler. `text` is `value` as compact JSON. */
   | { readonly kind: "handle"; readonly index: string; readonly value: JsonValue; readonly text: string }
-  | { readonly kind: "remember"; readonly seen: Seen }
-  /** `failed`: because a question failed, which is to be told. */
+  | { readonly kind: "remember"; readonly seen: WatchCheckpoint }
+  /** Pause. `failed` means that a query failed and should be reported. */
   | { readonly kind: "wait"; readonly ms: number; readonly failed: boolean };

@@ -81,7 +81,7 @@ async function tokenFor({ method, path }: EngineRequest, { token }: Call, { conf
   if (!config.accessControl) return token;
   try {
     const may = await access.authorizer(token);
-    const isAllowed = may.allowsWhole("operator", method === "GET" && path !== "/swarm/unlockkey" ? "read" : "write");
+    const isAllowed = may.allowsGlobal("operator", method === "GET" && path !== "/swarm/unlockkey" ? "read" : "write");
     // An agent that is in no cluster has nobody to ask: whoever manages it decides where it belongs.
     need(may, isAllowed || (PLACE.has(path) && may.allows("agent", config.nodeName, "write")));
     return token;

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import type { ServerResponse } from "node:http";
-import { framed } from "../../../lib/docker-client/index.ts";
+import { encodeDockerFrame } from "../../../lib/docker-client/index.ts";
 import { type Clock, goJsonTime } from "../../../lib/platform/index.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import type { EngineResponse, LogLine, LogSource, TaskLogs } from "../../../model/index.ts";
@@ -88,14 +88,14 @@ async function* shown(pieces: AsyncIterable<TaskLogs>, { options, hasTerminal, w
       const lines = piece.kind === "lines" ? piece.lines : [errorLine(piece.fault, clock)];
       const all = lines.map((line) => {
         const bytes = lineBytes(line, prefix, options);
-        return hasTerminal ? bytes : framed(STREAMS[line.stream], bytes);
+        return hasTerminal ? bytes : encodeDockerFrame(STREAMS[line.stream], bytes);
       });
       yield Buffer.concat(all);
     }
   }
   if (missing.length === 0) return;
   const warning = Buffer.from(incomplete(missing));
-  yield hasTerminal ? warning : framed(FAULT_STREAM, warning);
+  yield hasTerminal ? warning : encodeDockerFrame(FAULT_STREAM, warning);
 }
 
 /** Reports a gap in one task's output on stderr. The error stream would end every task's logs. */

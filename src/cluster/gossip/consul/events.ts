@@ -4,11 +4,14 @@ import { decodeMsgpack, encodeMsgpack } from "../../../lib/util/msgpack.ts";
 import { USER_EVENT_PREFIX } from "../../../model/index.ts";
 import type { PoolEvent } from "../types.ts";
 
-/** A server that starts to lead says so with its node's name. */
+/** Broadcast by a newly elected leader, with its node name as the payload. */
 export const NEW_LEADER_EVENT = "consul:new-leader";
 const VERSION = 1;
 
-/** A user event as Consul has it (`/v1/event/fire`). Filters are regular expressions, each receiver applies them to itself; "" lets all pass. */
+/**
+ * A Consul user event (`/v1/event/fire`). Filters are regular expressions evaluated by each
+ * receiver; an empty filter matches everything.
+ */
 export interface UserEventBody {
   /** UUID. */
   readonly id: string;
@@ -20,7 +23,7 @@ export interface UserEventBody {
   readonly version: number;
 }
 
-/** Name and payload of the event that carries a user event through the pool. */
+/** Encodes a user event as a gossip event name and payload. */
 export function encodeUserEvent(event: Omit<UserEventBody, "version">): { readonly name: string; readonly payload: Uint8Array } {
   const { id, name, payload, nodeFilter, serviceFilter, tagFilter } = event;
   const body = {
@@ -35,10 +38,10 @@ export function encodeUserEvent(event: Omit<UserEventBody, "version">): { readon
   return { name: `${USER_EVENT_PREFIX}${name}`, payload: Uint8Array.from(encodeMsgpack(body)) };
 }
 
-/** `undefined` when it is no user event of Consul, or cannot be read. */
+/** Decodes a Consul user event. Returns `undefined` for other or malformed events. */
 export function decodeUserEvent(event: Pick<PoolEvent, "name" | "payload">): UserEventBody | undefined {
   if (!event.name.startsWith(USER_EVENT_PREFIX)) return undefined;
-  const body = decoded(event.payload);
+  const body = tryDecode(event.payload);
   if (typeof body !== "object" || body === null) return undefined;
   const fields = new Map(Object.entries(body));
   const text = (key: string): string => {
@@ -58,8 +61,11 @@ export function decodeUserEvent(event: Pick<PoolEvent, "name" | "payload">): Use
   };
 }
 
-/** Whether an event means an agent of this name with these services. A filter that is no regular expression means nobody. */
-export function userEventMeans(
+/**
+ * Returns whether an event's filters match an agent and its services. An invalid regular expression
+ * matches nothing.
+ */
+export function userEventMatches(
   event: Pick<UserEventBody, "nodeFilter" | "serviceFilter" | "tagFilter">,
   agent: { readonly node: string; readonly services: readonly { readonly name: string; readonly tags: readonly string[] }[] },
 ): boolean {
@@ -72,11 +78,11 @@ export function userEventMeans(
   return agent.services.some(({ name, tags }) => service.test(name) && (tag === undefined || tags.some((each) => tag.test(each))));
 }
 
-function decoded(payload: Uint8Array): unknown {
+function tryDecode(payload: Uint8Array): unknown {
   try {
     return decodeMsgpack(payload);
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    return undefined; // from the network: somebody's event that is none
+    return undefined; // untrusted input: ignore malformed events
   }
 }

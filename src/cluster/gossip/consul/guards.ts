@@ -1,28 +1,31 @@
 import type { Candidate, Gossip, MergeGuard } from "../types.ts";
-import { IdHolders } from "./id-holders.ts";
+import { NodeIdIndex } from "./node-id-index.ts";
 import { parseServerTags } from "./server-info.ts";
 import { CLUSTER_TAG } from "./tags.ts";
 
 export interface GuardOptions {
   readonly datacenter: string;
-  /** This node's own. */
+  /** The local node's name. */
   readonly name: string;
   readonly id: string;
   readonly segment?: string;
-  /** The pool as it is; `undefined`: not open yet. */
+  /** Returns the pool, or `undefined` if it is not open yet. */
   readonly pool?: () => Pick<Gossip, "member" | "members"> | undefined;
 }
 
-/** Who may be in a datacenter's LAN pool: agents of this datacenter and segment, and no two under one id. Who failed or left holds no id any longer. */
+/**
+ * Creates the LAN pool guard, which admits only agents of this datacenter and segment with unique
+ * node IDs. IDs of failed or departed members may be reused.
+ */
 export function lanGuard(own: GuardOptions): MergeGuard {
-  const holders = new IdHolders();
+  const holders = new NodeIdIndex();
   return {
-    refuse: (node) => wrongPlace(node, own) ?? ownId(node, own) ?? otherCluster(node, own.pool?.()) ?? holders.claim(node, own.pool?.()),
-    refuseList: (nodes) => twiceOneId(nodes),
+    refuse: (node) => checkDatacenterAndSegment(node, own) ?? checkLocalIdConflict(node, own) ?? checkClusterId(node, own.pool?.()) ?? holders.claim(node, own.pool?.()),
+    refuseList: (nodes) => checkDuplicateIds(nodes),
   };
 }
 
-/** Only servers are in the WAN pool. */
+/** Creates the WAN pool guard, which admits only servers. */
 export function wanGuard(): MergeGuard {
   return { refuse: (node) => (isServer(node) ? undefined : "it is not a server") };
 }
@@ -31,7 +34,7 @@ function isServer(node: Candidate): boolean {
   return parseServerTags({ ...node, status: "alive" }) !== undefined;
 }
 
-function wrongPlace(node: Candidate, own: GuardOptions): string | undefined {
+function checkDatacenterAndSegment(node: Candidate, own: GuardOptions): string | undefined {
   const { tags } = node;
   const datacenter = tags.get("dc") ?? "";
   const isAgent = tags.get("role") === "node" || isServer(node);
@@ -41,21 +44,24 @@ function wrongPlace(node: Candidate, own: GuardOptions): string | undefined {
   return undefined;
 }
 
-function ownId(node: Candidate, own: GuardOptions): string | undefined {
+function checkLocalIdConflict(node: Candidate, own: GuardOptions): string | undefined {
   const id = node.tags.get("id");
   if (node.gone || id === undefined || id === "" || id !== own.id || node.name === own.name) return undefined;
   return `its node id "${id}" is that of this node, "${own.name}"`;
 }
 
-/** A member may change its cluster, as all servers do when they restore another one's snapshot. A newcomer must be of this one, or of none yet. */
-function otherCluster({ name, tags, gone }: Candidate, pool: Pick<Gossip, "member" | "members"> | undefined): string | undefined {
+/**
+ * Rejects a joining node that belongs to another cluster. Existing members may change cluster ID,
+ * which happens when servers restore another cluster's snapshot.
+ */
+function checkClusterId({ name, tags, gone }: Candidate, pool: Pick<Gossip, "member" | "members"> | undefined): string | undefined {
   const theirs = tags.get(CLUSTER_TAG);
   if (theirs === undefined || gone || pool === undefined || pool.member(name) !== undefined) return undefined;
   const own = pool.members().find((member) => member.status === "alive" && member.tags.has(CLUSTER_TAG));
   return own === undefined || own.tags.get(CLUSTER_TAG) === theirs ? undefined : "it is a server of another cluster";
 }
 
-function twiceOneId(nodes: readonly Candidate[]): string | undefined {
+function checkDuplicateIds(nodes: readonly Candidate[]): string | undefined {
   const holders = new Map<string, string>();
   for (const { name, tags, gone } of nodes) {
     const id = tags.get("id");

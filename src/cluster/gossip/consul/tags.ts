@@ -1,51 +1,56 @@
 import { consulVersion } from "../../../model/index.ts";
 
-/** Of a server that has a cluster: which one. Not Consul's, and left out where members are shown. */
+/**
+ * Tag that holds a server's cluster ID, once it has one. Specific to Kvorum and hidden from member
+ * listings.
+ */
 export const CLUSTER_TAG = "cluster";
 
-/** What every agent of a datacenter says of itself in its tags. */
+/** Values that every agent advertises in its gossip tags. */
 export interface AgentTags {
   readonly datacenter: string;
   /** UUID of the node. */
   readonly id: string;
-  /** "" for the one everybody is in. */
+  /** Empty for the default segment. */
   readonly segment?: string;
-  /** 0 disabled, 1 enabled, 2 legacy, 3 unknown; disabled when not given. */
+  /** 0 disabled (default), 1 enabled, 2 legacy, 3 unknown. */
   readonly acls?: 0 | 1 | 2 | 3;
-  /** Version and revision, as `1.8.7:`; Consul's own when not given. */
+  /** Version and revision, e.g. `1.8.7:`. Defaults to the emulated Consul version. */
   readonly build?: string;
 }
 
 export interface ServerTags extends AgentTags {
-  /** Port of the servers' own RPC. */
+  /** The server RPC port. */
   readonly port: number;
-  /** Of the WAN pool; none: there is no WAN pool. */
+  /** The WAN gossip port, or `undefined` if there is no WAN pool. */
   readonly wanJoinPort?: number | undefined;
-  /** `-bootstrap-expect`; 0: not said. Of 1 Consul says that it bootstraps. */
+  /**
+   * The value of `-bootstrap-expect`, or 0 if unset. As in Consul, 1 is advertised as `bootstrap`.
+   */
   readonly expect?: number;
   readonly bootstrap?: boolean;
   readonly nonVoter?: boolean;
   readonly useTls?: boolean;
 }
 
-/** Consul's protocol: spoken, least and most. */
+/** The current, minimum and maximum Consul protocol versions. */
 const PROTOCOL = { vsn: "2", vsn_min: "2", vsn_max: "3" };
 const RAFT_PROTOCOL = "3";
 
 /** Tags of a client agent in the LAN pool. */
 export function clientTags(agent: AgentTags): ReadonlyMap<string, string> {
-  return new Map(Object.entries({ role: "node", ...common(agent) }));
+  return new Map(Object.entries({ role: "node", ...buildCommonTags(agent) }));
 }
 
 /** Tags of a server in the LAN pool. */
 export function lanServerTags(server: ServerTags): ReadonlyMap<string, string> {
   const wan = server.wanJoinPort === undefined ? {} : { wan_join_port: String(server.wanJoinPort) };
-  return new Map(Object.entries({ ...serverOnly(server), ...wan }));
+  return new Map(Object.entries({ ...buildServerTags(server), ...wan }));
 }
 
 /** Tags of a server in the WAN pool, whose name there is `node.datacenter`. */
 export function wanServerTags(server: ServerTags): ReadonlyMap<string, string> {
-  return new Map(Object.entries(serverOnly(server)));
+  return new Map(Object.entries(buildServerTags(server)));
 }
 
 /** A server's name in the WAN pool. */
@@ -53,15 +58,15 @@ export function wanName(node: string, datacenter: string): string {
   return `${node}.${datacenter}`;
 }
 
-function common({ datacenter, id, segment = "", acls = 0, build = `${consulVersion}:` }: AgentTags): Record<string, string> {
+function buildCommonTags({ datacenter, id, segment = "", acls = 0, build = `${consulVersion}:` }: AgentTags): Record<string, string> {
   return { dc: datacenter, segment, id, ...PROTOCOL, build, acls: String(acls) };
 }
 
-function serverOnly(server: ServerTags): Record<string, string> {
+function buildServerTags(server: ServerTags): Record<string, string> {
   const { expect = 0, bootstrap = false, nonVoter = false, useTls = false } = server;
   return {
     role: "consul",
-    ...common(server),
+    ...buildCommonTags(server),
     raft_vsn: RAFT_PROTOCOL,
     port: String(server.port),
     ft_fs: "1",

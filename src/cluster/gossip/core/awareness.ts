@@ -1,4 +1,7 @@
-/** How well this node itself is doing: 0 is well, each step makes it wait longer before it accuses others. Lifeguard §III. */
+/**
+ * Lifeguard's local health score (§III). 0 is healthy; higher scores make this node wait longer
+ * before suspecting others.
+ */
 export class Awareness {
   readonly #max: number;
   #score = 0;
@@ -11,12 +14,12 @@ export class Awareness {
     return this.#score;
   }
 
-  /** Stays within 0 and max - 1. */
+  /** Adjusts the score, clamped to [0, max - 1]. */
   change(delta: number): void {
     this.#score = Math.min(Math.max(this.#score + delta, 0), this.#max - 1);
   }
 
-  /** An interval stretched by the score. */
+  /** Scales an interval by the health score. */
   scaled(ms: number): number {
     return ms * (this.#score + 1);
   }

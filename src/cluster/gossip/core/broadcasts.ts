@@ -7,17 +7,17 @@ interface Broadcast {
   readonly done: (() => void) | undefined;
 }
 
-/** Bytes that one message of a compound costs besides itself. */
+/** Framing overhead of each message in a compound message. */
 const PART_OVERHEAD_BYTES = 2;
 
 /**
- * What is to be told to the others, the least often told first, then the longest, then the newest; each is told
- * `retransmitLimit` times and forgotten. SWIM §4.1.
+ * Queue of gossip broadcasts, ordered by fewest transmissions, then longest, then newest. Each is
+ * dropped after `retransmitLimit` transmissions (SWIM §4.1).
  */
 export class BroadcastQueue {
   readonly #mult: number;
   readonly #members: () => number;
-  /** One list per number of transmissions; within a list in order of preference. */
+  /** Broadcasts grouped by transmission count, each group in priority order. */
   readonly #tiers: Broadcast[][] = [];
   readonly #byKey = new Map<string, Broadcast>();
   #nextId = 0;
@@ -32,7 +32,10 @@ export class BroadcastQueue {
     return this.#size;
   }
 
-  /** Replaces what is queued under the same key. `done` is called when it has been told its full number of times or was replaced. */
+  /**
+   * Queues a broadcast, replacing any with the same key. Calls `done` after its last transmission
+   * or when it is replaced.
+   */
   add(message: { readonly key?: string; readonly bytes: Uint8Array; readonly done?: () => void }): void {
     const key = message.key;
     const old = key === undefined ? undefined : this.#byKey.get(key);
@@ -43,34 +46,37 @@ export class BroadcastQueue {
     this.#size++;
   }
 
-  /** Messages that fit into `roomBytes`, each of which is charged 2 bytes more, and counted as told once. */
-  take(roomBytes: number): readonly Uint8Array[] {
+  /**
+   * Returns messages that fit in `limitBytes`, including 2 bytes of overhead each, and increments
+   * their transmission counts.
+   */
+  take(limitBytes: number): readonly Uint8Array[] {
     const limit = retransmitLimit(this.#mult, this.#members());
     const taken: Uint8Array[] = [];
-    const again: { readonly broadcast: Broadcast; readonly times: number }[] = [];
-    let room = roomBytes;
-    for (const [times, tier] of this.#tiers.entries()) {
-      // The last of a list is its shortest.
-      for (let at = 0; at < tier.length && (tier.at(-1)?.bytes.length ?? 0) + PART_OVERHEAD_BYTES <= room; ) {
+    const sent: { readonly broadcast: Broadcast; readonly times: number }[] = [];
+    let remainingBytes = limitBytes;
+    for (const [transmits, tier] of this.#tiers.entries()) {
+      // The last entry in a tier is the shortest.
+      for (let at = 0; at < tier.length && (tier.at(-1)?.bytes.length ?? 0) + PART_OVERHEAD_BYTES <= remainingBytes; ) {
         const broadcast = tier[at];
-        if (broadcast === undefined || broadcast.bytes.length + PART_OVERHEAD_BYTES > room) {
+        if (broadcast === undefined || broadcast.bytes.length + PART_OVERHEAD_BYTES > remainingBytes) {
           at++;
           continue;
         }
         tier.splice(at, 1);
-        room -= broadcast.bytes.length + PART_OVERHEAD_BYTES;
+        remainingBytes -= broadcast.bytes.length + PART_OVERHEAD_BYTES;
         taken.push(broadcast.bytes);
-        again.push({ broadcast, times: times + 1 });
+        sent.push({ broadcast, times: transmits + 1 });
       }
     }
-    for (const { broadcast, times } of again) {
+    for (const { broadcast, times } of sent) {
       if (times < limit) this.#insert(broadcast, times);
       else this.#forget(broadcast);
     }
     return taken;
   }
 
-  /** Forgets the most often told ones until at most `count` are left. */
+  /** Drops the most-transmitted broadcasts until at most `count` remain. */
   prune(count: number): void {
     for (let tier = this.#tiers.length - 1; tier >= 0 && this.#size > count; tier--) {
       const list = this.#tiers[tier] ?? [];
@@ -81,14 +87,14 @@ export class BroadcastQueue {
     }
   }
 
-  #insert(broadcast: Broadcast, times: number): void {
-    while (this.#tiers.length <= times) this.#tiers.push([]);
-    const tier = this.#tiers[times] ?? [];
+  #insert(broadcast: Broadcast, transmits: number): void {
+    while (this.#tiers.length <= transmits) this.#tiers.push([]);
+    const tier = this.#tiers[transmits] ?? [];
     let low = 0;
     let high = tier.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (before(broadcast, tier[middle])) high = middle;
+      if (hasPriorityOver(broadcast, tier[middle])) high = middle;
       else low = middle + 1;
     }
     tier.splice(low, 0, broadcast);
@@ -109,7 +115,7 @@ export class BroadcastQueue {
   }
 }
 
-function before(a: Broadcast, b: Broadcast | undefined): boolean {
+function hasPriorityOver(a: Broadcast, b: Broadcast | undefined): boolean {
   if (b === undefined) return true;
   return a.bytes.length === b.bytes.length ? a.id > b.id : a.bytes.length > b.bytes.length;
 }

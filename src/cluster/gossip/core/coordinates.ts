@@ -18,10 +18,13 @@ const GRAVITY_RHO = 150;
 const ZERO = 1e-6;
 const RTT_MAX_SECONDS = 10;
 
-/** Where every node begins: the origin, as unsure as can be. */
+/** The initial coordinate: the origin, with maximum error. */
 export const ORIGIN: Coordinate = { adjustment: 0, error: ERROR_MAX, height: HEIGHT_MIN, vec: new Array<number>(DIMENSIONS).fill(0) };
 
-/** This node's place among the others, moved a little by every round trip. Vivaldi (SIGCOMM 2004) with height, adjustment and gravity. */
+/**
+ * Maintains this node's network coordinate from round-trip samples, using Vivaldi (SIGCOMM 2004)
+ * with height, adjustment and gravity.
+ */
 export class CoordinateClient {
   readonly #random: () => number;
   readonly #latencies = new Map<string, number[]>();
@@ -30,7 +33,9 @@ export class CoordinateClient {
   #adjustmentAt = 0;
   #resets = 0;
 
-  /** `random` gives numbers from 0 to below 1; `start` is where the node was when it stopped, if it knows. */
+  /**
+   * `random` returns numbers in [0, 1). `start` is the coordinate saved by a previous run, if any.
+   */
   constructor(random: () => number, start: Coordinate = ORIGIN) {
     this.#random = random;
     this.#coordinate = start;
@@ -40,28 +45,31 @@ export class CoordinateClient {
     return this.#coordinate;
   }
 
-  /** How often it had to begin again, since the numbers had run away. */
+  /** Number of times the coordinate was reset because it became invalid. */
   get resets(): number {
     return this.#resets;
   }
 
-  /** False when the sample cannot be used: not finite, other dimensions, or a round trip outside 0 to 10 s. */
+  /**
+   * Applies a sample. Returns false if the coordinate is non-finite or has the wrong dimensions, or
+   * the RTT is outside 0 to 10 s.
+   */
   update(node: string, other: Coordinate, rttSeconds: number): boolean {
     if (!isUsable(other) || !(rttSeconds >= 0 && rttSeconds <= RTT_MAX_SECONDS)) return false;
-    const rtt = Math.max(this.#filtered(node, rttSeconds), ZERO);
-    this.#coordinate = this.#pulled(other, rtt);
+    const rtt = Math.max(this.#medianLatency(node, rttSeconds), ZERO);
+    this.#coordinate = this.#applyVivaldi(other, rtt);
     this.#adjust(other, rtt);
     this.#coordinate = applyForce(this.#coordinate, ORIGIN, gravity(this.#coordinate), this.#random);
     if (!isUsable(this.#coordinate)) this.#reset();
     return true;
   }
 
-  /** Forgets the samples of a member that is gone for good. */
+  /** Discards the latency samples of a removed member. */
   forget(node: string): void {
     this.#latencies.delete(node);
   }
 
-  #filtered(node: string, rtt: number): number {
+  #medianLatency(node: string, rtt: number): number {
     const samples = this.#latencies.get(node) ?? [];
     samples.push(rtt);
     if (samples.length > LATENCY_FILTER) samples.shift();
@@ -69,12 +77,12 @@ export class CoordinateClient {
     return samples.toSorted((a, b) => a - b)[Math.floor(samples.length / 2)] ?? rtt;
   }
 
-  #pulled(other: Coordinate, rtt: number): Coordinate {
+  #applyVivaldi(other: Coordinate, rtt: number): Coordinate {
     const own = this.#coordinate;
     const distance = distanceSeconds(own, other);
-    const wrongness = Math.abs(distance - rtt) / rtt;
+    const relativeError = Math.abs(distance - rtt) / rtt;
     const weight = own.error / Math.max(own.error + other.error, ZERO);
-    const error = Math.min(ERROR_MAX, ERROR_GAIN * weight * wrongness + own.error * (1 - ERROR_GAIN * weight));
+    const error = Math.min(ERROR_MAX, ERROR_GAIN * weight * relativeError + own.error * (1 - ERROR_GAIN * weight));
     return applyForce({ ...own, error }, other, FORCE_GAIN * weight * (rtt - distance), this.#random);
   }
 
@@ -104,14 +112,16 @@ function applyForce(own: Coordinate, other: Coordinate, force: number, random: (
   return { ...own, vec, height };
 }
 
-/** The unit vector from `to` towards `from`, at random where the two are as good as one place. */
+/**
+ * Returns the unit vector from `to` toward `from`, or a random one if the points nearly coincide.
+ */
 function direction(from: readonly number[], to: readonly number[], random: () => number): { unit: readonly number[]; length: number } {
   const apart = difference(from, to);
   const length = magnitude(apart);
   if (length > ZERO) return { unit: apart.map((each) => each / length), length };
-  const chance = from.map(() => random() - 0.5);
-  const chanceLength = magnitude(chance);
-  if (chanceLength > ZERO) return { unit: chance.map((each) => each / chanceLength), length: 0 };
+  const randomVec = from.map(() => random() - 0.5);
+  const randomLength = magnitude(randomVec);
+  if (randomLength > ZERO) return { unit: randomVec.map((each) => each / randomLength), length: 0 };
   return { unit: from.map((_, at) => (at === 0 ? 1 : 0)), length: 0 };
 }
 

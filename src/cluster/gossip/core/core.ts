@@ -2,23 +2,26 @@ import { unreachable } from "../../../lib/util/assert.ts";
 import { Awareness } from "./awareness.ts";
 import { BroadcastQueue } from "./broadcasts.ts";
 import { Dissemination } from "./dissemination.ts";
-import { type MemberRow, MemberTable, memberOf } from "./members.ts";
+import { type MemberRow, MemberTable, toMember } from "./members.ts";
 import type { DatagramMessage, PushPullNode, User } from "./messages.ts";
 import { Prober } from "./probe.ts";
-import { Rules } from "./rules.ts";
-import type { Shared } from "./shared.ts";
+import { MembershipRules } from "./rules.ts";
+import type { GossipCoreState } from "./shared.ts";
 import { pushPullScaledMs } from "./timing.ts";
 import type { Address, GossipEffect, GossipEvent, GossipOptions, Member } from "./types.ts";
 
 /**
- * SWIM with Lifeguard's additions as memberlist 0.2.2 speaks it: one pool as one member sees it.
- * `step` takes an event to its end and gives what the outside is to do. SWIM (DSN 2002), Lifeguard (arXiv 1707.00788).
+ * The membership state machine: SWIM (DSN 2002) with Lifeguard (arXiv 1707.00788), compatible with
+ * memberlist 0.2.2. `step` processes one event and returns the effects for the caller to perform.
  */
 export class GossipCore {
-  readonly #shared: Shared;
-  /** Members as they were last told in a push/pull. The same object says that nothing has changed, so that it need not be encoded again. */
-  readonly #told = new WeakMap<MemberRow, PushPullNode>();
-  readonly #rules: Rules;
+  readonly #shared: GossipCoreState;
+  /**
+   * Cached push/pull entries. An unchanged member reuses its object so that it need not be
+   * re-encoded.
+   */
+  readonly #pushPullCache = new WeakMap<MemberRow, PushPullNode>();
+  readonly #rules: MembershipRules;
   readonly #prober: Prober;
   readonly #dissemination: Dissemination;
   #pushPullAtMs: number;
@@ -38,7 +41,7 @@ export class GossipCore {
       suspicion: undefined,
     };
     members.add(self);
-    for (const node of options.known ?? []) if (node.name !== options.name) members.add(rowOf(node, nowMs));
+    for (const node of options.known ?? []) if (node.name !== options.name) members.add(toMemberRow(node, nowMs));
     const queue = new BroadcastQueue(options.timing.retransmitMult, () => members.size);
     this.#shared = {
       options,
@@ -48,30 +51,31 @@ export class GossipCore {
       awareness: new Awareness(options.timing.plainSwim === true ? 1 : options.timing.awarenessMax),
       nowMs,
       leaving: false,
-      old: 0,
+      staleMessages: 0,
       effects: [],
     };
-    this.#rules = new Rules(this.#shared);
+    this.#rules = new MembershipRules(this.#shared);
     this.#dissemination = new Dissemination(this.#shared);
     this.#prober = new Prober(this.#shared, this.#rules, this.#dissemination);
-    // The first one comes a random part of an interval late and one interval more, so that agents started together do not stay together.
+    // Delay the first push/pull by one interval plus jitter to desynchronize agents that start
+    // together.
     this.#pushPullAtMs = nowMs + options.timing.pushPullIntervalMs + options.random(options.timing.pushPullIntervalMs);
     this.#rules.announce();
   }
 
-  /** This node's health: 0 is well. Lifeguard §III. */
+  /** The local health score, where 0 is healthy (Lifeguard §III). */
   get healthScore(): number {
     return this.#shared.awareness.score;
   }
 
-  /** Broadcasts of membership that wait to be told. */
+  /** Number of queued membership broadcasts. */
   get queued(): number {
     return this.#shared.queue.size;
   }
 
-  /** Messages about members, since the start, that were no news. */
+  /** Total number of stale or duplicate membership messages received. */
   get oldMessages(): number {
-    return this.#shared.old;
+    return this.#shared.staleMessages;
   }
 
   get incarnation(): number {
@@ -89,19 +93,19 @@ export class GossipCore {
 
   member(name: string): Member | undefined {
     const row = this.#shared.members.get(name);
-    return row === undefined ? undefined : memberOf(row);
+    return row === undefined ? undefined : toMember(row);
   }
 
   members(): readonly Member[] {
-    return this.#shared.members.rows().map(memberOf);
+    return this.#shared.members.rows().map(toMember);
   }
 
-  /** Those that others or this node could not reach, and that are not declared dead yet. */
+  /** Returns the members that are suspected but not yet declared dead. */
   suspects(): readonly Member[] {
-    return [...this.#shared.members.suspects].map(memberOf);
+    return [...this.#shared.members.suspects].map(toMember);
   }
 
-  /** When `tick` is next worth calling. */
+  /** The time at which the next `tick` is due. */
   get dueMs(): number {
     let due = Math.min(this.#prober.dueMs, this.#dissemination.dueMs, this.#pushPullAtMs);
     for (const { suspicion } of this.#shared.members.suspects) due = Math.min(due, suspicion?.deadlineMs ?? due);
@@ -109,8 +113,8 @@ export class GossipCore {
   }
 
   /**
-   * The same for a driver that has no broadcasts of its own: without rounds of gossip that would send nothing. They go on while somebody is probed or suspected,
-   * since a round that comes late is how a stall is noticed.
+   * Like `dueMs`, but skips empty gossip rounds. Use it when the caller has no broadcasts of its
+   * own. Rounds continue during a probe or suspicion because stalls are detected by late rounds.
    */
   get quietDueMs(): number {
     const { queue, members } = this.#shared;
@@ -120,31 +124,31 @@ export class GossipCore {
   step(event: GossipEvent, nowMs: number): readonly GossipEffect[] {
     this.#shared.nowMs = nowMs;
     this.#shared.effects = [];
-    this.#take(event);
+    this.#dispatch(event);
     return this.#shared.effects;
   }
 
-  /** This side's list for a push/pull: everybody, dead and left ones too. */
+  /** Returns the local member list for a push/pull, including dead and departed members. */
   localState(): readonly PushPullNode[] {
     return this.#shared.members.rows().map((row) => {
       const { name, ip: addr, port, meta, incarnation, state, versions } = row;
-      const told = this.#told.get(row);
-      if (told !== undefined && told.incarnation === incarnation && told.state === state && told.addr === addr && told.port === port) {
-        if (told.meta === meta && told.versions === versions) return told;
+      const cached = this.#pushPullCache.get(row);
+      if (cached !== undefined && cached.incarnation === incarnation && cached.state === state && cached.addr === addr && cached.port === port) {
+        if (cached.meta === meta && cached.versions === versions) return cached;
       }
       const node = { name, addr, port, meta, incarnation, state, versions };
-      this.#told.set(row, node);
+      this.#pushPullCache.set(row, node);
       return node;
     });
   }
 
-  /** Up to `count` members alive at random, other than this one. */
-  randomAlive(count: number, fits: (member: Member) => boolean = () => true): readonly Member[] {
+  /** Returns up to `count` random live peers. */
+  randomAlive(count: number, filter: (member: Member) => boolean = () => true): readonly Member[] {
     const { members, self } = this.#shared;
-    return members.sample(count, (row) => row !== self && row.state === "alive" && fits(memberOf(row))).map(memberOf);
+    return members.sample(count, (row) => row !== self && row.state === "alive" && filter(toMember(row))).map(toMember);
   }
 
-  #take(event: GossipEvent): void {
+  #dispatch(event: GossipEvent): void {
     switch (event.kind) {
       case "tick":
         return this.#tick();
@@ -161,7 +165,7 @@ export class GossipCore {
       case "update-meta":
         return this.#rules.updateMeta(event.meta);
       case "hurry":
-        return this.#dissemination.hurry();
+        return this.#dissemination.accelerate();
       case "leave":
         return this.#rules.leave();
       case "forget":
@@ -183,7 +187,7 @@ export class GossipCore {
   }
 
   #datagram(from: Address, messages: readonly DatagramMessage[]): void {
-    for (const message of ordered(messages)) if (message.kind !== "user") this.#message(from, message);
+    for (const message of sortByPriority(messages)) if (message.kind !== "user") this.#message(from, message);
     const payloads = messages.flatMap((message) => (message.kind === "user" ? [message.payload] : []));
     if (payloads.length > 0) this.#shared.effects.push({ kind: "user", payloads });
   }
@@ -209,7 +213,10 @@ export class GossipCore {
     }
   }
 
-  /** Our own silence is no evidence against others: what was running gets the lost time back, and our health is worse, once a probe interval. */
+  /**
+   * Compensates for a local stall: extends running probes and suspicions by its duration, and
+   * raises the health score at most once per probe interval.
+   */
   #stalled(ms: number): void {
     const { nowMs, options, awareness } = this.#shared;
     if (options.timing.plainSwim === true) return;
@@ -228,13 +235,16 @@ export class GossipCore {
   }
 }
 
-function rowOf({ name, addr, port, meta, versions, incarnation }: PushPullNode, nowMs: number): MemberRow {
+function toMemberRow({ name, addr, port, meta, versions, incarnation }: PushPullNode, nowMs: number): MemberRow {
   return { name, ip: addr ?? new Uint8Array(), port, meta, versions, incarnation, state: "alive", sinceMs: nowMs, suspicion: undefined };
 }
 
-/** Probes and their answers first, then who is alive, then the rest: a refutation must not wait behind its accusation. */
+/**
+ * Processing order: probes and acks, then alive messages, then the rest, so that a refutation is
+ * handled before the suspicion that it refutes.
+ */
 const RANK: Readonly<Record<DatagramMessage["kind"], number>> = { ping: 0, "indirect-ping": 0, ack: 0, nack: 0, alive: 1, suspect: 2, dead: 2, user: 3 };
 
-function ordered(messages: readonly DatagramMessage[]): readonly DatagramMessage[] {
+function sortByPriority(messages: readonly DatagramMessage[]): readonly DatagramMessage[] {
   return messages.length < 2 ? messages : messages.toSorted((a, b) => RANK[a.kind] - RANK[b.kind]);
 }

@@ -1,24 +1,27 @@
 import { type MemberRow, sameAddress } from "./members.ts";
-import type { Shared } from "./shared.ts";
+import type { GossipCoreState } from "./shared.ts";
 import type { Address } from "./types.ts";
 
-/** memberlist's version from which on datagrams carry a checksum. */
+/** First memberlist protocol version that supports datagram checksums. */
 const CRC_VERSION = 5;
-/** What a compound costs besides its parts, and each part. */
+/** Overhead of a compound message and of each of its parts. */
 const COMPOUND_BYTES = 2;
 const PART_BYTES = 2;
-/** Between two rounds of gossip of one that is about to go. */
-const HURRIED_INTERVAL_MS = 50;
-/** A compound holds no more: real readers mis-split larger ones. */
+/** Gossip interval while this node is leaving. */
+const LEAVING_INTERVAL_MS = 50;
+/** Maximum parts in a compound message. Memberlist splits larger ones incorrectly. */
 const MAX_PARTS = 127;
 
-/** Gossip: a few random members hear what is new, every interval; and every probe carries what fits. SWIM §4.1. */
+/**
+ * Disseminates broadcasts by gossiping to a few random members each interval and by piggybacking on
+ * probes (SWIM §4.1).
+ */
 export class Dissemination {
-  readonly #shared: Shared;
+  readonly #shared: GossipCoreState;
   #gossipAtMs: number;
   #intervalMs: number;
 
-  constructor(shared: Shared) {
+  constructor(shared: GossipCoreState) {
     this.#shared = shared;
     this.#intervalMs = shared.options.timing.gossipIntervalMs;
     this.#gossipAtMs = shared.nowMs + 1 + shared.options.random(shared.options.timing.gossipIntervalMs);
@@ -28,9 +31,9 @@ export class Dissemination {
     return this.#gossipAtMs;
   }
 
-  /** Goes on in short rounds: who leaves tells it soon, and then waits for the others to tell each other. */
-  hurry(): void {
-    this.#intervalMs = Math.min(this.#intervalMs, HURRIED_INTERVAL_MS);
+  /** Shortens the gossip interval so that a leave propagates quickly. */
+  accelerate(): void {
+    this.#intervalMs = Math.min(this.#intervalMs, LEAVING_INTERVAL_MS);
     this.#gossipAtMs = Math.min(this.#gossipAtMs, this.#shared.nowMs + this.#intervalMs);
   }
 
@@ -38,9 +41,9 @@ export class Dissemination {
     const { nowMs, options, members, self } = this.#shared;
     if (nowMs < this.#gossipAtMs) return;
     this.#gossipAtMs = nowMs + this.#intervalMs;
-    const hears = (row: MemberRow): boolean =>
+    const isTarget = (row: MemberRow): boolean =>
       row !== self && (row.state === "alive" || row.state === "suspect" || (row.state === "dead" && nowMs - row.sinceMs <= options.timing.gossipToTheDeadMs));
-    for (const row of members.sample(options.timing.gossipNodes, hears)) {
+    for (const row of members.sample(options.timing.gossipNodes, isTarget)) {
       const messages = this.#broadcasts(options.timing.datagramBytes - COMPOUND_BYTES);
       if (messages.length === 0) return;
       this.#shared.effects.push({ kind: "send", to: { ip: row.ip, port: row.port }, messages, crc: (row.versions?.[1] ?? 0) >= CRC_VERSION });
@@ -48,23 +51,23 @@ export class Dissemination {
   }
 
   /**
-   * Sends messages, and in the room beside them what is to be told anyway; but only to whom we know by `name` at that very address:
-   * a stranger who pings under made-up addresses would otherwise use up what is told only so many times.
+   * Sends messages and piggybacks queued broadcasts, but only if `name` is a known member at that
+   * address. Otherwise spoofed pings could exhaust the broadcasts' retransmissions.
    */
   send(to: Address, messages: readonly Uint8Array[], options: { readonly name: string; readonly crc?: boolean }): void {
     const known = this.#shared.members.get(options.name);
     const crc = options.crc ?? false;
     if (known === undefined || !sameAddress(known, to)) return void this.#shared.effects.push({ kind: "send", to, messages, crc });
     const used = messages.reduce((sum, message) => sum + message.length + PART_BYTES, COMPOUND_BYTES);
-    const told = this.#broadcasts(this.#shared.options.timing.datagramBytes - used);
-    this.#shared.effects.push({ kind: "send", to, messages: [...messages, ...told], crc });
+    const piggybacked = this.#broadcasts(this.#shared.options.timing.datagramBytes - used);
+    this.#shared.effects.push({ kind: "send", to, messages: [...messages, ...piggybacked], crc });
   }
 
-  #broadcasts(roomBytes: number): readonly Uint8Array[] {
+  #broadcasts(limitBytes: number): readonly Uint8Array[] {
     const { queue, options } = this.#shared;
-    const room = roomBytes - options.reservedBytes();
-    const own = queue.take(room);
-    const left = room - own.reduce((sum, message) => sum + message.length + PART_BYTES, 0);
+    const availableBytes = limitBytes - options.reservedBytes();
+    const own = queue.take(availableBytes);
+    const left = availableBytes - own.reduce((sum, message) => sum + message.length + PART_BYTES, 0);
     return [...own, ...options.moreBroadcasts(left)].slice(0, MAX_PARTS - 2);
   }
 }

@@ -1,7 +1,7 @@
-import { SAME_TIME_MAX } from "./limits.ts";
+import { MAX_ITEMS_PER_LTIME } from "./limits.ts";
 import type { EventSlot, LamportTime, UserEvent } from "./messages.ts";
 
-/** Places of the buffer: an event or query is known again as long as its time is at most so far in the past. */
+/** Buffer size. Duplicates can be detected within this many Lamport ticks. */
 export const BUFFER_SLOTS = 512;
 
 interface Seen<T> {
@@ -9,7 +9,7 @@ interface Seen<T> {
   readonly items: T[];
 }
 
-/** Remembers what has been seen of late by its Lamport time, so that nothing is delivered twice. */
+/** Deduplicates recent events or queries by Lamport time. */
 export class SeenBuffer<T> {
   readonly #slots: (Seen<T> | undefined)[] = new Array<Seen<T> | undefined>(BUFFER_SLOTS).fill(undefined);
   readonly #same: (a: T, b: T) => boolean;
@@ -18,9 +18,12 @@ export class SeenBuffer<T> {
     this.#same = same;
   }
 
-  /** False when it is too old to tell, or was seen before. `now` is the clock after witnessing it. */
+  /**
+   * Records an item. Returns false if it is a duplicate or too old to check. `now` is the clock
+   * after witnessing `ltime`.
+   */
   add(ltime: LamportTime, item: T, now: LamportTime): boolean {
-    if (ltime > now) return false; // its time was not believed
+    if (ltime > now) return false; // the clock rejected this time as implausible
     if (now > BigInt(BUFFER_SLOTS) && ltime < now - BigInt(BUFFER_SLOTS)) return false;
     const at = Number(ltime % BigInt(BUFFER_SLOTS));
     const slot = this.#slots[at];
@@ -28,7 +31,7 @@ export class SeenBuffer<T> {
       this.#slots[at] = { ltime, items: [item] };
       return true;
     }
-    if (slot.items.length >= SAME_TIME_MAX || slot.items.some((seen) => this.#same(seen, item))) return false;
+    if (slot.items.length >= MAX_ITEMS_PER_LTIME || slot.items.some((seen) => this.#same(seen, item))) return false;
     slot.items.push(item);
     return true;
   }
@@ -40,7 +43,7 @@ export class SeenBuffer<T> {
 
 export type SeenEvent = Pick<UserEvent, "name" | "payload">;
 
-/** The buffer as a push/pull carries it: one slot a place. */
+/** Converts the buffer to its push/pull representation, one entry per slot. */
 export function eventSlots(buffer: SeenBuffer<SeenEvent>): readonly (EventSlot | undefined)[] {
   return buffer.slots().map((slot) => (slot === undefined ? undefined : { ltime: slot.ltime, events: slot.items }));
 }

@@ -1,7 +1,7 @@
 import { LAMPORT_MAX } from "./limits.ts";
 import type { LamportTime } from "./messages.ts";
 
-/** A Lamport clock as Serf has it: the current value stamps the next thing sent. Lamport 1978. */
+/** A Lamport clock with Serf's semantics: the current value stamps the next outgoing message. */
 export class LamportClock {
   #now: LamportTime;
 
@@ -13,12 +13,12 @@ export class LamportClock {
     return this.#now;
   }
 
-  /** The stamp for something that is sent; later stamps are greater. */
+  /** Returns the timestamp for an outgoing message and advances the clock. */
   increment(): LamportTime {
     return this.#now++;
   }
 
-  /** What was seen is in the past from now on. What nobody can have counted up to is not believed. */
+  /** Advances the clock past an observed time. Ignores implausibly large values. */
   witness(seen: LamportTime): void {
     if (seen >= this.#now && seen < LAMPORT_MAX) this.#now = seen + 1n;
   }

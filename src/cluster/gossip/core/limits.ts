@@ -1,16 +1,22 @@
-/** Members one node believes in. No pool comes near; a flood of made-up names must not take the memory. */
+/** Maximum known members. Far above any real pool; bounds memory under a flood of forged names. */
 export const MEMBERS_MAX = 65_536;
 /** Incarnations are uint32 on the wire. */
 export const INCARNATION_MAX = 0xffff_ffff;
-/** Lamport times are uint64 on the wire. One beyond this is not believed: nobody gets there by counting, and it must not run over. */
+/**
+ * Lamport times are uint64 on the wire. Larger values cannot occur legitimately and are ignored to
+ * prevent overflow.
+ */
 export const LAMPORT_MAX = 1n << 62n;
-/** Intents about members nobody knows yet. */
+/** Maximum buffered intents for members that are not known yet. */
 export const EARLY_INTENTS_MAX = 4096;
-/** Different events or queries of one Lamport time: a real pool has a few. */
-export const SAME_TIME_MAX = 256;
-/** Bytes of a message that is carried for somebody else: it must fit a datagram. */
+/** Maximum distinct events or queries per Lamport time. Real pools have only a few. */
+export const MAX_ITEMS_PER_LTIME = 256;
+/** Maximum size of a relayed message, which must fit in one datagram. */
 export const RELAY_BYTES_MAX = 1400;
-/** How often a suspicion nobody shares is put off while this node is at its worst and would declare most of the pool dead. */
-export const HELD_BACK_MAX = 3;
-/** Pools below this have no majority worth the name: their members are declared dead as they come. */
-export const HELD_BACK_FROM_MEMBERS = 5;
+/**
+ * Maximum times an unconfirmed suspicion is extended when this node is at its worst health score
+ * and would otherwise declare most of the pool dead.
+ */
+export const MAX_SUSPICION_EXTENSIONS = 3;
+/** Minimum pool size for extending suspicions. In smaller pools, a majority is not meaningful. */
+export const MIN_MEMBERS_FOR_EXTENSION = 5;

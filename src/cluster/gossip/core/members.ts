@@ -2,7 +2,7 @@ import { assert } from "../../../lib/util/assert.ts";
 import type { Suspicion } from "./suspicion.ts";
 import type { Address, Member, MemberState } from "./types.ts";
 
-/** The one record of a member; only the core writes to it. */
+/** The mutable record of a member. Only the core modifies it. */
 export interface MemberRow {
   readonly name: string;
   ip: Uint8Array;
@@ -15,7 +15,10 @@ export interface MemberRow {
   suspicion: Suspicion | undefined;
 }
 
-/** All known members in the order in which they are probed. Shuffled after each round, so that everybody is probed once a round. SWIM §4.3. */
+/**
+ * All known members in probe order. The list is shuffled after each round, and each member is
+ * probed once per round (SWIM §4.3).
+ */
 export class MemberTable {
   readonly #byName = new Map<string, MemberRow>();
   readonly #ring: MemberRow[] = [];
@@ -50,7 +53,10 @@ export class MemberTable {
     return this.#ring;
   }
 
-  /** At a random place of the ring, so that a newcomer is not probed by everybody at once. */
+  /**
+   * Inserts a member at a random position so that peers do not all probe a new member at the same
+   * time.
+   */
   add(row: MemberRow): void {
     assert(!this.#byName.has(row.name), "a member is added once");
     this.#byName.set(row.name, row);
@@ -89,26 +95,32 @@ export class MemberTable {
     this.#at = Math.min(this.#at, kept);
   }
 
-  /** The next member to probe that `fits`; `undefined` when a whole round has none. `atEnd` runs at the end of each round. */
-  nextToProbe(fits: (row: MemberRow) => boolean, atEnd: () => void): MemberRow | undefined {
-    for (let looked = 0; looked <= this.#ring.length; looked++) {
+  /**
+   * Returns the next member to probe that passes `filter`, or `undefined` if none does. Calls
+   * `atEnd` at the end of each round.
+   */
+  nextToProbe(filter: (row: MemberRow) => boolean, atEnd: () => void): MemberRow | undefined {
+    for (let checked = 0; checked <= this.#ring.length; checked++) {
       if (this.#at >= this.#ring.length) {
         atEnd();
         this.#shuffle();
         this.#at = 0;
       }
       const row = this.#ring[this.#at++];
-      if (row !== undefined && fits(row)) return row;
+      if (row !== undefined && filter(row)) return row;
     }
     return undefined;
   }
 
-  /** Up to `count` members that `fit`, by at most 3n draws: fewer may come. */
-  sample(count: number, fits: (row: MemberRow) => boolean): readonly MemberRow[] {
+  /**
+   * Returns up to `count` random members that pass `filter`. Makes at most 3n draws, so it may
+   * return fewer.
+   */
+  sample(count: number, filter: (row: MemberRow) => boolean): readonly MemberRow[] {
     const chosen: MemberRow[] = [];
     for (let draw = 0; draw < 3 * this.#ring.length && chosen.length < count; draw++) {
       const row = this.#ring[this.#random(this.#ring.length)];
-      if (row !== undefined && fits(row) && !chosen.includes(row)) chosen.push(row);
+      if (row !== undefined && filter(row) && !chosen.includes(row)) chosen.push(row);
     }
     return chosen;
   }
@@ -124,8 +136,8 @@ export class MemberTable {
   }
 }
 
-/** A value that stays as it is whatever happens to the row. */
-export function memberOf(row: MemberRow): Member {
+/** Returns an immutable snapshot of a member. */
+export function toMember(row: MemberRow): Member {
   const { name, ip, port, meta, versions, incarnation, state, sinceMs, suspicion } = row;
   return { name, ip, port, meta, versions, incarnation, state, sinceMs, accusers: suspicion?.accusers ?? [] };
 }

@@ -1,7 +1,10 @@
-/** Lamport times of Serf: uint64. Serf protocol, message types. */
+/** A Serf Lamport time (uint64). */
 export type LamportTime = bigint;
 
-/** Where acks go besides the datagram's source; real senders fill all three. */
+/**
+ * The reply address for acks, overriding the datagram's source. Memberlist always sets all three
+ * fields.
+ */
 export interface ProbeSource {
   /** 4 or 16 bytes of an IP address. */
   readonly sourceAddr: Uint8Array | undefined;
@@ -12,7 +15,7 @@ export interface ProbeSource {
 export interface Ping extends ProbeSource {
   readonly kind: "ping";
   readonly seqNo: number;
-  /** Who is meant; a receiver of another name stays silent, the empty name is everybody's. */
+  /** The intended recipient. Other nodes ignore the ping; an empty name matches any node. */
   readonly node: string;
 }
 export interface IndirectPing extends ProbeSource {
@@ -27,7 +30,7 @@ export interface IndirectPing extends ProbeSource {
 export interface Ack {
   readonly kind: "ack";
   readonly seqNo: number;
-  /** On a direct ack: byte 1 and a coordinate. */
+  /** For a direct ack, the version byte 1 followed by a coordinate. */
   readonly payload: Uint8Array | undefined;
 }
 export interface Nack {
@@ -40,7 +43,7 @@ export interface Suspect {
   readonly node: string;
   readonly from: string;
 }
-/** Of itself (`from` is `node`): it has left. */
+/** Declares a member dead. If `from` equals `node`, the member left gracefully. */
 export interface Dead {
   readonly kind: "dead";
   readonly incarnation: number;
@@ -57,14 +60,14 @@ export interface Alive {
   /** Six bytes: memberlist's lowest, highest and current version, then Serf's. */
   readonly versions: Uint8Array | undefined;
 }
-/** Bytes for the layer above: a Serf message. */
+/** An opaque payload for the Serf layer. */
 export interface User {
   readonly kind: "user";
   readonly payload: Uint8Array;
 }
 export type DatagramMessage = Ping | IndirectPing | Ack | Nack | Suspect | Dead | Alive | User;
 
-/** States as they stand in a push/pull. */
+/** Member states in a push/pull message. */
 export type WireState = "alive" | "suspect" | "dead" | "left";
 
 export interface PushPullNode {
@@ -80,7 +83,7 @@ export interface PushPull {
   readonly kind: "push-pull";
   readonly join: boolean;
   readonly nodes: readonly PushPullNode[];
-  /** Serf's own part. */
+  /** The encoded Serf state. */
   readonly userState: Uint8Array;
 }
 export interface StreamError {
@@ -89,7 +92,7 @@ export interface StreamError {
 }
 export type StreamMessage = PushPull | Ping | Ack | User | StreamError;
 
-/** Statuses of members as Serf counts them on the wire: 0 to 4. */
+/** Serf member statuses, encoded as 0 to 4 on the wire. */
 export type SerfStatus = "none" | "alive" | "leaving" | "left" | "failed";
 
 export interface MemberRecord {
@@ -127,7 +130,7 @@ export interface SerfState {
   readonly statusLTimes: ReadonlyMap<string, LamportTime> | undefined;
   readonly leftMembers: readonly string[] | undefined;
   readonly eventLTime: LamportTime;
-  /** One slot a place of the sender's buffer, `undefined` where it is empty. */
+  /** One entry per slot of the sender's event buffer, `undefined` if the slot is empty. */
   readonly events: readonly (EventSlot | undefined)[] | undefined;
   readonly queryLTime: LamportTime;
 }
@@ -146,7 +149,7 @@ export interface Query {
   readonly port: number;
   readonly sourceNode: string;
   readonly filters: readonly (Uint8Array | undefined)[] | undefined;
-  /** Bit 0: acks wanted; bit 1: do not pass it on. */
+  /** Bit 0 requests acks; bit 1 disables rebroadcast. */
   readonly flags: number;
   readonly relayFactor: number;
   readonly timeoutNs: bigint;
@@ -158,11 +161,11 @@ export interface QueryResponse {
   readonly ltime: LamportTime;
   readonly id: number;
   readonly from: string;
-  /** Bit 0: an ack. */
+  /** Bit 0 marks an ack. */
   readonly flags: number;
   readonly payload: Uint8Array | undefined;
 }
-/** Answer to `_serf_conflict`: what this node knows of the name. */
+/** Response to `_serf_conflict`: the responder's record for the name. */
 export interface ConflictResponse {
   readonly kind: "conflict";
   readonly member: MemberRecord | undefined;
@@ -178,7 +181,7 @@ export interface KeyResponse {
   readonly keys: readonly string[] | undefined;
   readonly primaryKey: string;
 }
-/** To be handed on to `port` at `ip` as a user message. */
+/** Asks the recipient to forward `inner` to `ip`:`port` as a user message. */
 export interface Relay {
   readonly kind: "relay";
   readonly ip: Uint8Array | undefined;
@@ -189,7 +192,7 @@ export interface Relay {
 }
 export type SerfMessage = LeaveIntent | JoinIntent | SerfState | UserEvent | Query | QueryResponse | ConflictResponse | KeyRequest | KeyResponse | Relay;
 
-/** A network coordinate in seconds. Vivaldi with height and adjustment, as Serf has it. */
+/** A Serf network coordinate (Vivaldi with height and adjustment), in seconds. */
 export interface Coordinate {
   readonly adjustment: number;
   readonly error: number;
@@ -197,7 +200,7 @@ export interface Coordinate {
   readonly vec: readonly number[];
 }
 
-/** A filter of a query. */
+/** Selects the nodes that a query applies to. */
 export type QueryFilter =
   | { readonly kind: "nodes"; readonly names: readonly string[] }
   | { readonly kind: "tag"; readonly tag: string; readonly expression: string };

@@ -1,16 +1,16 @@
 import type { Dissemination } from "./dissemination.ts";
 import { type MemberRow, sameAddress } from "./members.ts";
 import type { Ack, IndirectPing, Nack, Ping } from "./messages.ts";
-import type { Rules } from "./rules.ts";
-import type { Shared } from "./shared.ts";
+import type { MembershipRules } from "./rules.ts";
+import type { GossipCoreState } from "./shared.ts";
 import type { Address } from "./types.ts";
 
-/** memberlist versions from which on a member answers pings on streams, and sends nacks. */
+/** First memberlist protocol versions that support TCP pings and nacks. */
 const STREAM_PING_VERSION = 3;
 const NACK_VERSION = 4;
 /** Sequence numbers are uint32 on the wire. */
 const SEQ_NO_MAX = 0xffff_ffff;
-/** Indirect pings of others under way through us; more are not answered, as if lost. */
+/** Maximum concurrent indirect pings handled for other members. Further requests are dropped. */
 const MAX_FORWARDED = 1024;
 
 interface Probe {
@@ -19,7 +19,7 @@ interface Probe {
   readonly startedMs: number;
   timeoutMs: number;
   deadlineMs: number;
-  /** After the direct ping's time was up. */
+  /** Whether the direct ping has timed out. */
   indirect: boolean;
   nacksExpected: number;
   nacks: number;
@@ -35,17 +35,20 @@ interface Forwarded {
   readonly untilMs: number;
 }
 
-/** One member at a time is asked whether it lives: directly, then through others and by stream. SWIM §4.1, Lifeguard §III and §IV-A. */
+/**
+ * The failure detector. Probes one member at a time: directly, then indirectly and over TCP (SWIM
+ * §4.1, Lifeguard §III and §IV-A).
+ */
 export class Prober {
-  readonly #shared: Shared;
-  readonly #rules: Rules;
+  readonly #shared: GossipCoreState;
+  readonly #rules: MembershipRules;
   readonly #dissemination: Dissemination;
   readonly #forwarded = new Map<number, Forwarded>();
   #probe: Probe | undefined;
   #nextAtMs: number;
   #seqNo = 0;
 
-  constructor(shared: Shared, rules: Rules, dissemination: Dissemination) {
+  constructor(shared: GossipCoreState, rules: MembershipRules, dissemination: Dissemination) {
     this.#shared = shared;
     this.#rules = rules;
     this.#dissemination = dissemination;
@@ -67,7 +70,7 @@ export class Prober {
     const { nowMs } = this.#shared;
     this.#expireForwarded();
     const probe = this.#probe;
-    if (probe !== undefined && !probe.indirect && nowMs >= probe.timeoutMs) this.#goIndirect(probe);
+    if (probe !== undefined && !probe.indirect && nowMs >= probe.timeoutMs) this.#probeIndirectly(probe);
     if (probe !== undefined && nowMs >= probe.deadlineMs) this.#failed(probe);
     if (this.#probe === undefined && nowMs >= this.#nextAtMs && !this.#shared.leaving) this.#start();
   }
@@ -92,7 +95,7 @@ export class Prober {
     const seqNo = this.#nextSeqNo();
     this.#forwarded.set(seqNo, { to, name: message.sourceNode, seqNo: message.seqNo, nack: message.nack, untilMs: nowMs + options.timing.probeTimeoutMs });
     const target = { ip: message.target, port: message.port === 0 ? self.port : message.port };
-    this.#dissemination.send(target, [options.encode(this.#pingOf(seqNo, message.node))], { name: message.node });
+    this.#dissemination.send(target, [options.encode(this.#buildPing(seqNo, message.node))], { name: message.node });
   }
 
   ack(message: Ack): void {
@@ -143,14 +146,14 @@ export class Prober {
       done: false,
       streamAcked: false,
     };
-    const ping = options.encode(this.#pingOf(seqNo, row.name));
+    const ping = options.encode(this.#buildPing(seqNo, row.name));
     if (row.state === "alive" || options.timing.plainSwim === true) return this.#dissemination.send(row, [ping], { name: row.name });
-    // Tells a suspect that it is one, so that it can refute at once. Lifeguard §IV-C.
+    // Notify the suspect so that it can refute immediately (Lifeguard §IV-C).
     const accusation = options.encode({ kind: "suspect", incarnation: row.incarnation, node: row.name, from: self.name });
     this.#dissemination.send(row, [ping, accusation], { name: row.name, crc: true });
   }
 
-  #goIndirect(probe: Probe): void {
+  #probeIndirectly(probe: Probe): void {
     const { members, self, options, effects } = this.#shared;
     probe.indirect = true;
     const source = { sourceAddr: self.ip, sourcePort: self.port, sourceNode: self.name };
@@ -170,7 +173,7 @@ export class Prober {
       this.#dissemination.send(helper, [options.encode(message)], { name: helper.name });
     }
     if ((probe.row.versions?.[1] ?? 0) < STREAM_PING_VERSION) return;
-    const ping = this.#pingOf(probe.seqNo, probe.row.name);
+    const ping = this.#buildPing(probe.seqNo, probe.row.name);
     effects.push({ kind: "stream-ping", to: { ip: probe.row.ip, port: probe.row.port }, ping, deadlineMs: probe.deadlineMs });
   }
 
@@ -188,7 +191,7 @@ export class Prober {
       effects.push({ kind: "note", note: "only-stream-works", name: probe.row.name });
       return;
     }
-    // Helpers that answered nothing at all are a sign that the fault is here. Lifeguard §III-A.
+    // Missing nacks suggest that the problem is local (Lifeguard §III-A).
     awareness.change(probe.nacksExpected > 0 ? probe.nacksExpected - Math.min(probe.nacks, probe.nacksExpected) : 1);
     effects.push({ kind: "note", note: "probe-failed", name: probe.row.name });
     this.#rules.suspect({ kind: "suspect", incarnation: probe.row.incarnation, node: probe.row.name, from: self.name });
@@ -214,7 +217,7 @@ export class Prober {
     members.remove(new Set(gone.map(({ name }) => name)));
   }
 
-  #pingOf(seqNo: number, node: string): Ping {
+  #buildPing(seqNo: number, node: string): Ping {
     const { self } = this.#shared;
     return { kind: "ping", seqNo, node, sourceAddr: self.ip, sourcePort: self.port, sourceNode: self.name };
   }

@@ -2,7 +2,7 @@ import type { BroadcastQueue } from "./broadcasts.ts";
 import { SeenBuffer } from "./event-buffer.ts";
 import { LamportClock } from "./lamport.ts";
 import type { LamportTime, Query, QueryResponse } from "./messages.ts";
-import type { Asking, SerfEffect, SerfOptions } from "./serf-types.ts";
+import type { OutgoingQuery, SerfEffect, SerfOptions } from "./serf-types.ts";
 
 const FLAG_ACK = 1;
 const FLAG_NO_BROADCAST = 2;
@@ -11,12 +11,12 @@ const NANOS_PER_MS = 1_000_000n;
 /** A default timeout is gossip interval × this × ceil(log10(alive + 1)). */
 const TIMEOUT_MULT = 16;
 
-/** How long a query waits for answers when nobody says. */
+/** Returns the default query timeout for a pool of the specified size. */
 export function defaultQueryTimeoutMs(gossipIntervalMs: number, alive: number): number {
   return gossipIntervalMs * TIMEOUT_MULT * Math.ceil(Math.log10(alive + 1));
 }
 
-interface Open {
+interface PendingQuery {
   readonly ltime: LamportTime;
   readonly deadlineMs: number;
   readonly acked: Set<string>;
@@ -29,12 +29,12 @@ interface Context {
   readonly firstTime: LamportTime | undefined;
 }
 
-/** Questions to everybody and their answers. Serf, queries. */
+/** Sends and handles Serf queries and their responses. */
 export class Queries {
   readonly clock: LamportClock;
   readonly #context: Context;
   readonly #seen = new SeenBuffer<number>((a, b) => a === b);
-  readonly #open = new Map<number, Open>();
+  readonly #pending = new Map<number, PendingQuery>();
   readonly #minTime: LamportTime;
 
   constructor(context: Context) {
@@ -45,13 +45,13 @@ export class Queries {
 
   get dueMs(): number {
     let due = Number.POSITIVE_INFINITY;
-    for (const { deadlineMs } of this.#open.values()) due = Math.min(due, deadlineMs);
+    for (const { deadlineMs } of this.#pending.values()) due = Math.min(due, deadlineMs);
     return due;
   }
 
-  ask(asking: Asking, nowMs: number): void {
+  ask(request: OutgoingQuery, nowMs: number): void {
     const { options, queue } = this.#context;
-    const { id, name, payload, filters, relayFactor } = asking;
+    const { id, name, payload, filters, relayFactor } = request;
     const query: Query = {
       kind: "query",
       ltime: this.clock.increment(),
@@ -60,45 +60,45 @@ export class Queries {
       port: options.address.port,
       sourceNode: options.name,
       filters,
-      flags: asking.wantAcks ? FLAG_ACK : 0,
+      flags: request.wantAcks ? FLAG_ACK : 0,
       relayFactor,
-      timeoutNs: BigInt(Math.round(asking.timeoutMs)) * NANOS_PER_MS,
+      timeoutNs: BigInt(Math.round(request.timeoutMs)) * NANOS_PER_MS,
       name,
       payload,
     };
-    this.#open.set(id, { ltime: query.ltime, deadlineMs: nowMs + asking.timeoutMs, acked: new Set(), answered: new Set() });
+    this.#pending.set(id, { ltime: query.ltime, deadlineMs: nowMs + request.timeoutMs, acked: new Set(), answered: new Set() });
     this.#handle(query, nowMs);
     queue.add({ bytes: options.wrap(query) });
   }
 
-  /** Passed on whether or not it means us, so that everybody hears it. */
+  /** Handles a query and rebroadcasts it, even if its filters exclude this node. */
   receive(query: Query, nowMs: number): void {
     if (this.#handle(query, nowMs) && (query.flags & FLAG_NO_BROADCAST) === 0) this.#context.queue.add({ bytes: this.#context.options.wrap(query) });
   }
 
-  answer(query: Query, payload: Uint8Array): void {
+  respond(query: Query, payload: Uint8Array): void {
     this.#reply(query, payload, 0);
   }
 
   response(message: QueryResponse): void {
-    const open = this.#open.get(message.id);
-    if (open === undefined || open.ltime !== message.ltime) return;
+    const pending = this.#pending.get(message.id);
+    if (pending === undefined || pending.ltime !== message.ltime) return;
     const ack = (message.flags & RESPONSE_ACK) !== 0;
-    const heard = ack ? open.acked : open.answered;
-    if (heard.has(message.from)) return;
-    heard.add(message.from);
+    const senders = ack ? pending.acked : pending.answered;
+    if (senders.has(message.from)) return;
+    senders.add(message.from);
     this.#context.emit({ kind: "answered", id: message.id, from: message.from, ack, payload: message.payload });
   }
 
   tick(nowMs: number): void {
-    for (const [id, { deadlineMs }] of this.#open) {
+    for (const [id, { deadlineMs }] of this.#pending) {
       if (deadlineMs > nowMs) continue;
-      this.#open.delete(id);
+      this.#pending.delete(id);
       this.#context.emit({ kind: "asking-done", id });
     }
   }
 
-  /** True when it is news. */
+  /** Returns true if the query has not been seen before. */
   #handle(query: Query, nowMs: number): boolean {
     this.clock.witness(query.ltime);
     if (query.ltime < this.#minTime || !this.#seen.add(query.ltime, query.id, this.clock.now)) return false;

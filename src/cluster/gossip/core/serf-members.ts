@@ -5,13 +5,19 @@ import type { JoinIntent, LamportTime, LeaveIntent, SerfState, SerfStatus } from
 import type { SerfEffect, SerfMember, SerfOptions } from "./serf-types.ts";
 import type { Member } from "./types.ts";
 
-/** How long an intent about somebody unknown is kept. */
-const INTENT_KEPT_MS = 300_000;
+/** How long to buffer an intent for an unknown member. */
+const INTENT_TTL_MS = 300_000;
 const REAP_INTERVAL_MS = 15_000;
-/** While somebody failed no longer ago than this, the failed are tried ten times as often as real Serf does: a cut that heals soon is over at once. */
-const FAILED_OF_LATE_MS = 300_000;
-const QUICKER_OF_LATE = 10;
-/** A member that is pruned while it leaves has so long to say so: Serf's broadcast timeout, and what Consul lets news spread. */
+/**
+ * For this long after a failure, reconnects are attempted ten times as often as in Serf, so that
+ * short partitions heal quickly.
+ */
+const RECENT_FAILURE_MS = 300_000;
+const RECENT_FAILURE_SPEEDUP = 10;
+/**
+ * Grace period before pruning a leaving member: Serf's broadcast timeout plus Consul's leave
+ * propagation delay.
+ */
 const PRUNE_LEAVING_MS = 8_000;
 
 interface Row {
@@ -21,10 +27,10 @@ interface Row {
   status: SerfStatus;
   statusLTime: LamportTime;
   goneMs: number;
-  /** When it is forgotten, for one that was pruned while it left. */
+  /** When to remove a member that was pruned while leaving. */
   eraseAtMs: number;
-  /** As it was told last. */
-  told: SerfMember | undefined;
+  /** The last snapshot returned for this member. */
+  snapshot: SerfMember | undefined;
 }
 interface Intent {
   readonly message: JoinIntent | LeaveIntent;
@@ -37,7 +43,10 @@ interface Context {
   readonly emit: (effect: SerfEffect) => void;
 }
 
-/** Who is in the pool by Serf's book: a member that said it would leave has left, one that fell silent has failed. */
+/**
+ * Tracks Serf member status. A member that goes down after a leave intent has left; otherwise it
+ * has failed.
+ */
 export class SerfMembers {
   readonly #context: Context;
   readonly #rows = new Map<string, Row>();
@@ -57,12 +66,12 @@ export class SerfMembers {
   }
 
   all(): readonly SerfMember[] {
-    return [...this.#rows.values()].map(memberOf);
+    return [...this.#rows.values()].map(toSerfMember);
   }
 
   get(name: string): SerfMember | undefined {
     const row = this.#rows.get(name);
-    return row === undefined ? undefined : memberOf(row);
+    return row === undefined ? undefined : toSerfMember(row);
   }
 
   intents(): Pick<SerfState, "statusLTimes" | "leftMembers"> {
@@ -74,25 +83,25 @@ export class SerfMembers {
   }
 
   membership(change: "join" | "leave" | "update", member: Member, nowMs: number): void {
-    if (change === "leave") return this.#gone(member, nowMs);
+    if (change === "leave") return this.#handleMemberDown(member, nowMs);
     const row = this.#rows.get(member.name) ?? this.#newRow(member.name);
     row.member = member;
-    row.tags = this.#context.options.tagsOf(member.meta);
+    row.tags = this.#context.options.decodeTags(member.meta);
     if (change === "join") {
       row.status = "alive";
       row.goneMs = 0;
       row.eraseAtMs = Number.POSITIVE_INFINITY;
       this.#applyEarly(row, nowMs);
     }
-    this.#context.emit({ kind: "member", change, member: memberOf(row) });
+    this.#context.emit({ kind: "member", change, member: toSerfMember(row) });
   }
 
-  /** True when the intent is news that is to be passed on. */
+  /** Applies an intent. Returns true if it is new and should be rebroadcast. */
   intent(message: JoinIntent | LeaveIntent, nowMs: number): boolean {
     if (message.ltime >= LAMPORT_MAX) return false;
     this.#context.clock.witness(message.ltime);
     const row = this.#rows.get(message.node);
-    if (row === undefined) return this.#keep(message, nowMs);
+    if (row === undefined) return this.#bufferIntent(message, nowMs);
     if (message.ltime <= row.statusLTime) return false;
     if (message.kind === "join") {
       row.statusLTime = message.ltime;
@@ -104,7 +113,7 @@ export class SerfMembers {
       return false;
     }
     row.statusLTime = message.ltime;
-    this.#leaveBy(row, message, nowMs);
+    this.#applyLeaveIntent(row, message, nowMs);
     return true;
   }
 
@@ -142,8 +151,8 @@ export class SerfMembers {
     intents.add(told === undefined ? { bytes } : { bytes, done: told });
   }
 
-  /** Silence after an intent to leave is a leave, any other a failure. */
-  #gone(member: Member, nowMs: number): void {
+  /** Marks a member as left if it announced a leave, and as failed otherwise. */
+  #handleMemberDown(member: Member, nowMs: number): void {
     const row = this.#rows.get(member.name);
     if (row === undefined) return;
     row.member = member;
@@ -151,36 +160,37 @@ export class SerfMembers {
     if (!left && row.status !== "alive") return;
     row.status = left ? "left" : "failed";
     row.goneMs = nowMs;
-    if (!left) this.#reconnectAtMs = Math.min(this.#reconnectAtMs, nowMs + this.#context.options.reconnectIntervalMs / QUICKER_OF_LATE);
-    this.#context.emit({ kind: "member", change: left ? "leave" : "failed", member: memberOf(row) });
+    if (!left) this.#reconnectAtMs = Math.min(this.#reconnectAtMs, nowMs + this.#context.options.reconnectIntervalMs / RECENT_FAILURE_SPEEDUP);
+    this.#context.emit({ kind: "member", change: left ? "leave" : "failed", member: toSerfMember(row) });
   }
 
-  #leaveBy(row: Row, message: LeaveIntent, nowMs: number): void {
+  #applyLeaveIntent(row: Row, message: LeaveIntent, nowMs: number): void {
     if (row.status === "alive") row.status = "leaving";
     else if (row.status === "failed") {
       row.status = "left";
       row.goneMs = nowMs;
-      this.#context.emit({ kind: "member", change: "leave", member: memberOf(row) });
+      this.#context.emit({ kind: "member", change: "leave", member: toSerfMember(row) });
     }
     if (!message.prune) return;
     if (row.status === "left") this.#erase(row);
-    else if (row.status === "leaving") row.eraseAtMs = nowMs + PRUNE_LEAVING_MS; // it may still be telling the others
+    // it may still be broadcasting its leave
+    else if (row.status === "leaving") row.eraseAtMs = nowMs + PRUNE_LEAVING_MS;
   }
 
-  #keep(message: JoinIntent | LeaveIntent, nowMs: number): boolean {
-    const kept = this.#early.get(message.node);
-    if (kept !== undefined && kept.message.ltime >= message.ltime) return false;
-    if (kept === undefined && this.#early.size >= EARLY_INTENTS_MAX) return false;
+  #bufferIntent(message: JoinIntent | LeaveIntent, nowMs: number): boolean {
+    const buffered = this.#early.get(message.node);
+    if (buffered !== undefined && buffered.message.ltime >= message.ltime) return false;
+    if (buffered === undefined && this.#early.size >= EARLY_INTENTS_MAX) return false;
     this.#early.set(message.node, { message, atMs: nowMs });
     return true;
   }
 
-  /** What was said of a newcomer before it was known. */
+  /** Applies an intent that arrived before the member was known. */
   #applyEarly(row: Row, nowMs: number): void {
     const early = this.#early.get(row.name);
     if (early === undefined) return;
     this.#early.delete(row.name);
-    if (nowMs - early.atMs > INTENT_KEPT_MS || early.message.ltime <= row.statusLTime) return;
+    if (nowMs - early.atMs > INTENT_TTL_MS || early.message.ltime <= row.statusLTime) return;
     row.statusLTime = early.message.ltime;
     if (early.message.kind === "leave") row.status = "leaving";
   }
@@ -188,7 +198,7 @@ export class SerfMembers {
   #reap(nowMs: number): void {
     const { reconnectTimeoutMs, tombstoneTimeoutMs } = this.#context.options;
     this.#reapAtMs = nowMs + REAP_INTERVAL_MS;
-    for (const [name, { atMs }] of this.#early) if (nowMs - atMs > INTENT_KEPT_MS) this.#early.delete(name);
+    for (const [name, { atMs }] of this.#early) if (nowMs - atMs > INTENT_TTL_MS) this.#early.delete(name);
     for (const row of this.#rows.values()) {
       const gone = nowMs - row.goneMs;
       const over = (row.status === "failed" && gone > reconnectTimeoutMs) || (row.status === "left" && gone > tombstoneTimeoutMs);
@@ -198,20 +208,23 @@ export class SerfMembers {
 
   #erase(row: Row): void {
     this.#rows.delete(row.name);
-    this.#context.emit({ kind: "member", change: "reap", member: memberOf(row) });
+    this.#context.emit({ kind: "member", change: "reap", member: toSerfMember(row) });
     this.#context.emit({ kind: "forget", name: row.name });
   }
 
-  /** One failed member now and then, so that the two sides of a healed cut find each other without a storm. */
+  /**
+   * Occasionally picks one failed member to reconnect to, so that a healed partition merges without
+   * a connection storm.
+   */
   #reconnect(nowMs: number): void {
     const { reconnectIntervalMs, random } = this.#context.options;
     const rows = [...this.#rows.values()];
     const failed = rows.filter(({ status }) => status === "failed");
-    const ofLate = failed.some(({ goneMs }) => nowMs - goneMs < FAILED_OF_LATE_MS);
-    this.#reconnectAtMs = nowMs + (ofLate ? reconnectIntervalMs / QUICKER_OF_LATE : reconnectIntervalMs);
+    const hasRecentFailure = failed.some(({ goneMs }) => nowMs - goneMs < RECENT_FAILURE_MS);
+    this.#reconnectAtMs = nowMs + (hasRecentFailure ? reconnectIntervalMs / RECENT_FAILURE_SPEEDUP : reconnectIntervalMs);
     const alive = Math.max(1, rows.filter(({ status }) => status === "alive").length);
     const chosen = failed[random(Math.max(1, failed.length))];
-    if (chosen !== undefined && random(alive) < failed.length) this.#context.emit({ kind: "reconnect", member: memberOf(chosen) });
+    if (chosen !== undefined && random(alive) < failed.length) this.#context.emit({ kind: "reconnect", member: toSerfMember(chosen) });
   }
 
   #newRow(name: string): Row {
@@ -223,7 +236,7 @@ export class SerfMembers {
       statusLTime: 0n,
       goneMs: 0,
       eraseAtMs: Number.POSITIVE_INFINITY,
-      told: undefined,
+      snapshot: undefined,
     };
     this.#rows.set(name, row);
     return row;
@@ -232,12 +245,15 @@ export class SerfMembers {
 
 const NO_BYTES = new Uint8Array();
 
-/** The same object until something about the member has changed: whoever looks at thousands of them can tell who has. */
-function memberOf(row: Row): SerfMember {
-  const { name, member, tags, status, statusLTime, goneMs, told } = row;
+/**
+ * Returns a snapshot of the member. Reuses the object while the member is unchanged, so that
+ * callers can detect changes by identity.
+ */
+function toSerfMember(row: Row): SerfMember {
+  const { name, member, tags, status, statusLTime, goneMs, snapshot: told } = row;
   const [ip, port, versions] = [member?.ip ?? NO_BYTES, member?.port ?? 0, member?.versions];
-  const isTold = told?.tags === tags && told.status === status && told.statusLTime === statusLTime && told.goneMs === goneMs;
-  if (isTold && told.ip === ip && told.port === port && told.versions === versions) return told;
-  row.told = { name, ip, port, tags, status, statusLTime, versions, goneMs };
-  return row.told;
+  const isUnchanged = told?.tags === tags && told.status === status && told.statusLTime === statusLTime && told.goneMs === goneMs;
+  if (isUnchanged && told.ip === ip && told.port === port && told.versions === versions) return told;
+  row.snapshot = { name, ip, port, tags, status, statusLTime, versions, goneMs };
+  return row.snapshot;
 }

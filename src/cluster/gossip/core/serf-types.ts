@@ -1,61 +1,64 @@
 import type { LamportTime, Query, SerfMessage, SerfState, SerfStatus, UserEvent } from "./messages.ts";
 import type { Address, Member } from "./types.ts";
 
-/** A member as Serf sees it: by its intents, not only by its silence. */
+/** A Serf member, whose status reflects join and leave intents as well as failure detection. */
 export interface SerfMember extends Address {
   readonly name: string;
   readonly tags: ReadonlyMap<string, string>;
   readonly status: SerfStatus;
   readonly statusLTime: LamportTime;
-  /** Six bytes, or none. */
+  /** The six protocol version bytes, if known. */
   readonly versions: Uint8Array | undefined;
-  /** When it failed or left, by this node's clock; 0 while it is alive. */
+  /** Local time at which the member failed or left, or 0 while it is alive. */
   readonly goneMs: number;
 }
 
 export interface SerfOptions {
   readonly name: string;
   readonly address: Address;
-  /** A failed member is forgotten after this. Serf 24 h, Consul 72 h. */
+  /** How long until a failed member is reaped. Serf uses 24 h, Consul 72 h. */
   readonly reconnectTimeoutMs: number;
-  /** One that left is forgotten after this. 24 h. */
+  /** How long until a departed member is reaped, normally 24 h. */
   readonly tombstoneTimeoutMs: number;
-  /** How often failed members are tried again, 30 s; ten times as often for five minutes after one has failed. */
+  /**
+   * Interval between reconnect attempts, normally 30 s. Ten times shorter for five minutes after a
+   * failure.
+   */
   readonly reconnectIntervalMs: number;
   readonly retransmitMult: number;
   readonly gossipIntervalMs: number;
   readonly random: (below: number) => number;
-  /** A Serf message as a whole user message, ready for a datagram. */
+  /** Encodes a Serf message as a memberlist user message. */
   readonly wrap: (message: SerfMessage) => Uint8Array;
-  readonly tagsOf: (meta: Uint8Array | undefined) => ReadonlyMap<string, string>;
+  readonly decodeTags: (meta: Uint8Array | undefined) => ReadonlyMap<string, string>;
   /** Known members, dead and left ones included. */
   readonly poolSize: () => number;
-  /** Clocks as the last process left them. */
+  /** Lamport clocks saved by the previous run. */
   readonly clocks?: { readonly member: LamportTime; readonly event: LamportTime; readonly query: LamportTime };
-  /** Which members a query's filters mean: whether they mean this node. */
+  /** Returns whether a query's filters match this node. */
   readonly matches: (filters: Query["filters"]) => boolean;
 }
 
 export type SerfEvent =
   | { readonly kind: "tick" }
-  /** What the membership core said. */
+  /** A membership change reported by the gossip core. */
   | { readonly kind: "member"; readonly change: "join" | "leave" | "update"; readonly member: Member }
   | { readonly kind: "message"; readonly message: SerfMessage }
-  /** Serf's part of a push/pull. `ignoreOld`: this is a join, and events before it are not wanted. */
+  /** The Serf state from a push/pull. `ignoreOld` suppresses events that predate a join. */
   | { readonly kind: "merge"; readonly state: SerfState; readonly ignoreOld: boolean }
-  /** We joined a pool: say so. */
+  /** This node joined a pool; broadcast a join intent. */
   | { readonly kind: "joined" }
-  /** We mean to leave: `leave-told` follows. */
+  /** Broadcast a leave intent. A `leave-told` effect follows. */
   | { readonly kind: "leave" }
-  /** Make a failed member a left one, in everybody's eyes; `prune`: and forget it. */
+  /** Mark a failed member as left on all nodes. `prune` also removes it. */
   | { readonly kind: "force-leave"; readonly node: string; readonly prune: boolean }
   | { readonly kind: "fire"; readonly name: string; readonly payload: Uint8Array; readonly coalesce: boolean }
-  | { readonly kind: "ask"; readonly query: Asking }
-  /** Our answer to somebody's query. */
+  | { readonly kind: "ask"; readonly query: OutgoingQuery }
+  /** Respond to a received query. */
   | { readonly kind: "answer"; readonly query: Query; readonly payload: Uint8Array };
 
-export interface Asking {
-  /** A number of our own choosing, 31 bits at random. */
+export interface OutgoingQuery {
+  /** A random 31-bit ID chosen by the sender. */
   readonly id: number;
   readonly name: string;
   readonly payload: Uint8Array | undefined;
@@ -68,11 +71,11 @@ export interface Asking {
 export type SerfEffect =
   | { readonly kind: "member"; readonly change: "join" | "leave" | "failed" | "update" | "reap"; readonly member: SerfMember }
   | { readonly kind: "event"; readonly event: UserEvent }
-  /** A query that means us; answer before its time is up. */
+  /** A query that matches this node. Respond before the deadline. */
   | { readonly kind: "asked"; readonly query: Query; readonly deadlineMs: number }
-  /** A user message straight to one member. */
+  /** Send a user message directly to one member. */
   | { readonly kind: "send"; readonly to: Address; readonly message: Uint8Array }
-  /** The same by way of other members, in case the straight way is cut. */
+  /** Send a message through other members, in case the direct path is down. */
   | { readonly kind: "relay"; readonly to: Address; readonly toName: string; readonly message: SerfMessage; readonly factor: number }
   | { readonly kind: "answered"; readonly id: number; readonly from: string; readonly ack: boolean; readonly payload: Uint8Array | undefined }
   | { readonly kind: "asking-done"; readonly id: number }

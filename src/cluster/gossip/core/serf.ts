@@ -9,15 +9,18 @@ import { Queries } from "./queries.ts";
 import { SerfMembers } from "./serf-members.ts";
 import type { SerfEffect, SerfEvent, SerfMember, SerfOptions } from "./serf-types.ts";
 
-/** Messages that wait to be told; above this the most often told ones are dropped. Consul: at least this, or twice the members. */
+/**
+ * Above this queue depth, the most-transmitted broadcasts are dropped. As in Consul, the limit is
+ * this or twice the member count, whichever is larger.
+ */
 const QUEUE_MAX = 4096;
 const QUEUE_CHECK_MS = 30_000;
 /** memberlist's type byte of a user message. */
 const USER = 8;
 
 /**
- * Serf 0.9.4 above the membership core: intents to join and leave ordered by Lamport time, user events, queries, and what is
- * kept of members that are gone.
+ * The Serf 0.9.4 layer on top of the membership core: join and leave intents ordered by Lamport
+ * time, user events, queries and tombstones.
  */
 export class SerfCore {
   readonly #options: SerfOptions;
@@ -25,7 +28,7 @@ export class SerfCore {
   readonly #eventClock: LamportClock;
   readonly #intents: BroadcastQueue;
   readonly #events: BroadcastQueue;
-  readonly #asked: BroadcastQueue;
+  readonly #queryQueue: BroadcastQueue;
   readonly #members: SerfMembers;
   readonly #queries: Queries;
   readonly #seenEvents = new SeenBuffer<SeenEvent>((a, b) => a.name === b.name && sameBytes(a.payload, b.payload));
@@ -40,12 +43,12 @@ export class SerfCore {
     this.#options = options;
     this.#nowMs = nowMs;
     this.#queuesCheckedMs = nowMs;
-    this.#clock = new LamportClock(after(options.clocks?.member));
-    this.#eventClock = new LamportClock(after(options.clocks?.event));
+    this.#clock = new LamportClock(nextTime(options.clocks?.member));
+    this.#eventClock = new LamportClock(nextTime(options.clocks?.event));
     this.#minEventTime = options.clocks === undefined ? 0n : options.clocks.event + 1n;
-    [this.#intents, this.#asked, this.#events] = [queue(), queue(), queue()];
+    [this.#intents, this.#queryQueue, this.#events] = [queue(), queue(), queue()];
     this.#members = new SerfMembers({ options, clock: this.#clock, intents: this.#intents, emit }, nowMs);
-    this.#queries = new Queries({ options, queue: this.#asked, emit, firstTime: options.clocks?.query });
+    this.#queries = new Queries({ options, queue: this.#queryQueue, emit, firstTime: options.clocks?.query });
   }
 
   get clocks(): { readonly member: LamportTime; readonly event: LamportTime; readonly query: LamportTime } {
@@ -65,34 +68,39 @@ export class SerfCore {
     return this.#members.get(name);
   }
 
-  /** What waits to be told, in the room that is left of a datagram: intents before queries before events. */
-  broadcasts(roomBytes: number): readonly Uint8Array[] {
+  /**
+   * Returns queued broadcasts that fit in `limitBytes`: intents first, then queries, then events.
+   */
+  broadcasts(limitBytes: number): readonly Uint8Array[] {
     const taken: Uint8Array[] = [];
-    let room = roomBytes;
-    for (const queue of [this.#intents, this.#asked, this.#events]) {
-      for (const message of queue.take(room)) {
+    let remainingBytes = limitBytes;
+    for (const queue of [this.#intents, this.#queryQueue, this.#events]) {
+      for (const message of queue.take(remainingBytes)) {
         taken.push(message);
-        room -= message.length + 2;
+        remainingBytes -= message.length + 2;
       }
     }
     return taken;
   }
 
-  /** Messages that wait to be told. */
+  /** The depth of each broadcast queue. */
   get queued(): { readonly intents: number; readonly queries: number; readonly events: number } {
-    return { intents: this.#intents.size, queries: this.#asked.size, events: this.#events.size };
+    return { intents: this.#intents.size, queries: this.#queryQueue.size, events: this.#events.size };
   }
 
-  /** Gives what this event brings about, and what came about since the last one: `broadcasts` may have told something for the last time. */
+  /**
+   * Processes an event and returns all pending effects, including any that `broadcasts` produced
+   * since the last step.
+   */
   step(event: SerfEvent, nowMs: number): readonly SerfEffect[] {
     this.#nowMs = nowMs;
-    this.#take(event);
+    this.#dispatch(event);
     const effects = this.#effects;
     this.#effects = [];
     return effects;
   }
 
-  /** Serf's part of a push/pull. */
+  /** Returns the Serf state for a push/pull. */
   localState(): SerfState {
     return {
       kind: "state",
@@ -104,7 +112,7 @@ export class SerfCore {
     };
   }
 
-  #take(event: SerfEvent): void {
+  #dispatch(event: SerfEvent): void {
     switch (event.kind) {
       case "tick":
         return this.#tick();
@@ -125,7 +133,7 @@ export class SerfCore {
       case "ask":
         return this.#queries.ask(event.query, this.#nowMs);
       case "answer":
-        return this.#queries.answer(event.query, event.payload);
+        return this.#queries.respond(event.query, event.payload);
       default:
         return unreachable(event);
     }
@@ -155,7 +163,7 @@ export class SerfCore {
       case "conflict":
       case "key-request":
       case "key-response":
-        return; // these are parts of push/pulls, queries and answers; alone they say nothing
+        return; // only meaningful inside a push/pull, query or response
       default:
         return unreachable(message);
     }
@@ -167,7 +175,7 @@ export class SerfCore {
     this.#events.add({ bytes: this.#options.wrap(message) });
   }
 
-  /** True when it is news. */
+  /** Delivers an event if it is new, and returns whether it was. */
   #deliver(event: UserEvent): boolean {
     this.#eventClock.witness(event.ltime);
     if (event.ltime < this.#minEventTime) return false;
@@ -187,7 +195,7 @@ export class SerfCore {
     this.#members.merge(state, this.#nowMs);
     if (ignoreOld && state.eventLTime > this.#minEventTime) this.#minEventTime = state.eventLTime;
     const slots = (state.events ?? []).filter((slot) => slot !== undefined);
-    // The slots are a ring: where it begins anew, later events stand before earlier ones.
+    // Sort by time because the slots form a ring buffer that may have wrapped.
     for (const slot of slots.toSorted((a, b) => compareTimes(a.ltime, b.ltime))) {
       for (const { name, payload } of slot.events ?? []) this.#deliver({ kind: "event", ltime: slot.ltime, name, payload, coalesce: false });
     }
@@ -198,16 +206,17 @@ export class SerfCore {
     this.#queries.tick(this.#nowMs);
     if (this.#nowMs < this.#queuesCheckedMs + QUEUE_CHECK_MS) return;
     this.#queuesCheckedMs = this.#nowMs;
-    const most = Math.max(QUEUE_MAX, 2 * this.#options.poolSize());
-    for (const queue of [this.#intents, this.#asked, this.#events]) queue.prune(most);
+    const limit = Math.max(QUEUE_MAX, 2 * this.#options.poolSize());
+    for (const queue of [this.#intents, this.#queryQueue, this.#events]) queue.prune(limit);
   }
 }
 
 /**
- * Serf messages that came in one datagram, events last and by their time: senders put the longest first, and the newest before older ones.
- * Serf itself takes them from last to first, which puts right those of one length.
+ * Orders the Serf messages of one datagram so that events come last, sorted by Lamport time.
+ * Senders pack the longest and newest first. Serf processes them in reverse, which orders only
+ * events of equal length.
  */
-export function inOrderOfEvents(messages: readonly SerfMessage[]): readonly SerfMessage[] {
+export function sortEventsByTime(messages: readonly SerfMessage[]): readonly SerfMessage[] {
   const events = messages.filter((message) => message.kind === "event");
   if (events.length < 2) return messages;
   return [...messages.filter((message) => message.kind !== "event"), ...events.toSorted((a, b) => compareTimes(a.ltime, b.ltime))];
@@ -217,6 +226,6 @@ function compareTimes(a: LamportTime, b: LamportTime): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-function after(time: LamportTime | undefined): LamportTime {
+function nextTime(time: LamportTime | undefined): LamportTime {
   return time === undefined ? 1n : time + 1n;
 }

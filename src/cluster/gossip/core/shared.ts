@@ -3,8 +3,8 @@ import type { BroadcastQueue } from "./broadcasts.ts";
 import type { MemberRow, MemberTable } from "./members.ts";
 import type { GossipEffect, GossipOptions } from "./types.ts";
 
-/** What the parts of one core share. */
-export interface Shared {
+/** State shared by the components of a `GossipCore`. */
+export interface GossipCoreState {
   readonly options: GossipOptions;
   readonly members: MemberTable;
   readonly self: MemberRow;
@@ -12,7 +12,7 @@ export interface Shared {
   readonly awareness: Awareness;
   nowMs: number;
   leaving: boolean;
-  /** Messages about members that were no news: told again, overtaken, or replayed. */
-  old: number;
+  /** Count of duplicate, superseded or replayed membership messages. */
+  staleMessages: number;
   effects: GossipEffect[];
 }

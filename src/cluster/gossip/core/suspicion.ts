@@ -1,6 +1,6 @@
 import { expectedConfirmations, suspicionMaxMs, suspicionMinMs, suspicionTotalMs, type Timing } from "./timing.ts";
 
-/** A running suspicion: when it ends, and who has accused. SWIM §4.2, Lifeguard §IV-B. */
+/** A suspicion timer and the members that confirmed it (SWIM §4.2, Lifeguard §IV-B). */
 export class Suspicion {
   readonly #k: number;
   readonly #minMs: number;
@@ -8,9 +8,12 @@ export class Suspicion {
   #startedMs: number;
   readonly #accusers: Set<string>;
   #deadlineMs: number;
-  #heldBack = 0;
+  #extensions = 0;
 
-  /** `n` known members, dead and left included. The first accuser is no confirmation. */
+  /**
+   * `n` is the number of known members, including dead and departed ones. The first accuser does
+   * not count as a confirmation.
+   */
   constructor(timing: Timing, options: { readonly n: number; readonly from: string; readonly nowMs: number }) {
     this.#k = expectedConfirmations(timing, options.n);
     this.#minMs = suspicionMinMs(timing, options.n);
@@ -24,29 +27,32 @@ export class Suspicion {
     return this.#deadlineMs;
   }
 
-  /** Whoever said so, the first accuser first. */
+  /** The members that reported the suspicion, in order. */
   get accusers(): readonly string[] {
     return [...this.#accusers];
   }
 
-  /** How often it was held back. */
-  get heldBack(): number {
-    return this.#heldBack;
+  /** Number of times the suspicion was extended. */
+  get extensions(): number {
+    return this.#extensions;
   }
 
-  /** One shortest suspicion more, since there is reason to think that the fault is here. */
-  holdBack(): void {
-    this.#heldBack++;
+  /** Extends the suspicion by the minimum timeout because the problem may be local. */
+  extend(): void {
+    this.#extensions++;
     this.postpone(this.#minMs);
   }
 
-  /** Gives the suspect time back that this process stood still. */
+  /** Extends the deadline, e.g. to compensate for a local stall. */
   postpone(ms: number): void {
     this.#startedMs += ms;
     this.#deadlineMs += ms;
   }
 
-  /** True when this accusation is news: not heard from that member before, and still counted. The suspicion then ends sooner. */
+  /**
+   * Records a confirmation and shortens the timeout. Returns false if it is a duplicate or no more
+   * are needed.
+   */
   confirm(from: string): boolean {
     if (this.#accusers.size > this.#k || this.#accusers.has(from)) return false;
     this.#accusers.add(from);

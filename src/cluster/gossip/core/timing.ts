@@ -1,30 +1,39 @@
-/** The knobs of one pool. All times in milliseconds. Defaults: `LAN`, `WAN`, `LOCAL`, `DEV`; each is a set of memberlist's or Consul's. */
+/**
+ * Tuning parameters of a gossip pool. The `LAN`, `WAN`, `LOCAL` and `DEV` presets follow memberlist
+ * and Consul.
+ */
 export interface Timing {
   /** One member is probed every `probeIntervalMs` × (health score + 1). */
   readonly probeIntervalMs: number;
-  /** A direct probe without an ack goes indirect after this; not scaled. */
+  /** Time to wait for a direct ack before probing indirectly. Not scaled by the health score. */
   readonly probeTimeoutMs: number;
   /** Suspicion: min = mult × max(1, log10 n) × probe interval, max = 6 × min. */
   readonly suspicionMult: number;
-  /** How many others are asked to probe. */
+  /** Number of members asked to probe indirectly. */
   readonly indirectChecks: number;
   /** A broadcast is sent mult × ceil(log10(n + 1)) times. */
   readonly retransmitMult: number;
   readonly gossipIntervalMs: number;
   readonly gossipNodes: number;
-  /** How long gossip still goes to a member that is dead. */
+  /** How long to keep gossiping to a dead member. */
   readonly gossipToTheDeadMs: number;
   /** Interval × (1 + ceil(log2(n / 32))) above 32 members. */
   readonly pushPullIntervalMs: number;
-  /** For a whole exchange on a stream. */
+  /** Timeout for a complete TCP exchange. */
   readonly streamTimeoutMs: number;
-  /** Health score goes from 0 to this less one. Lifeguard §III. */
+  /** Exclusive upper bound of the health score (Lifeguard §III). */
   readonly awarenessMax: number;
-  /** Bytes of a datagram before compression, the layers around it left out. */
+  /** Maximum datagram payload, before compression and excluding outer framing. */
   readonly datagramBytes: number;
-  /** A dead member's name may be taken by another address after this; 0: never. memberlist has 0, Consul 30 s; here a rebuilt machine is back at once. */
+  /**
+   * Delay before a new address may claim a dead member's name, or 0 for never. Memberlist uses 0
+   * and Consul 30 s; Kvorum lets a rebuilt machine rejoin immediately.
+   */
   readonly reclaimMs: number;
-  /** Lifeguard's parts off: no health score, no nacks, one fixed time for every suspicion, suspects not told. Only to compare with. */
+  /**
+   * Disables Lifeguard (health score, nacks, dynamic suspicion timeouts and notifying suspects).
+   * For comparison only.
+   */
   readonly plainSwim?: boolean;
 }
 
@@ -64,15 +73,15 @@ export const LOCAL: Timing = {
   pushPullIntervalMs: 15_000,
   streamTimeoutMs: 1_000,
 };
-/** What `agent -dev` uses: quick, for one machine. */
+/** Fast timing for `agent -dev` on a single machine. */
 export const DEV: Timing = { ...LAN, probeIntervalMs: 100, probeTimeoutMs: 100, suspicionMult: 3, gossipIntervalMs: 100 };
 
-/** The longest suspicion as a multiple of the shortest. Lifeguard §IV-B. */
+/** Ratio of the maximum to the minimum suspicion timeout (Lifeguard §IV-B). */
 const SUSPICION_MAX_MULT = 6;
-/** Up to so many members, push/pulls keep their plain interval. */
+/** The push/pull interval is scaled only above this pool size. */
 const PUSH_PULL_THRESHOLD = 32;
 
-/** The shortest time that a suspicion may last among `n` known members. SWIM §4.2, Lifeguard §IV-B. */
+/** Returns the minimum suspicion timeout for `n` known members (SWIM §4.2, Lifeguard §IV-B). */
 export function suspicionMinMs(timing: Timing, n: number): number {
   const scale = Math.max(1, Math.log10(Math.max(1, n)));
   return timing.suspicionMult * (Math.floor(scale * 1000) / 1000) * timing.probeIntervalMs;
@@ -82,7 +91,7 @@ export function suspicionMaxMs(timing: Timing, n: number): number {
   return SUSPICION_MAX_MULT * suspicionMinMs(timing, n);
 }
 
-/** How long a suspicion lasts in all after `confirmations` of `k` expected ones. */
+/** Returns the total suspicion timeout after `confirmations` of `k` expected confirmations. */
 export function suspicionTotalMs(options: { readonly confirmations: number; readonly k: number; readonly minMs: number; readonly maxMs: number }): number {
   const { confirmations, k, minMs, maxMs } = options;
   if (k < 1) return minMs;
@@ -90,23 +99,29 @@ export function suspicionTotalMs(options: { readonly confirmations: number; read
   return Math.max(minMs, Math.floor(maxMs - share * (maxMs - minMs)));
 }
 
-/** How many independent accusers shorten a suspicion to its minimum: none when too few members are left to confirm. */
+/**
+ * Returns the number of confirmations that reduce a suspicion to its minimum timeout, or 0 if the
+ * pool is too small.
+ */
 export function expectedConfirmations(timing: Timing, n: number): number {
   if (timing.plainSwim === true) return 0;
   const k = timing.suspicionMult - 2;
   return n - 2 < k ? 0 : k;
 }
 
-/** How often a broadcast is sent among `n` known members, dead and left ones included. SWIM §4.1. */
+/**
+ * Returns how many times a broadcast is sent for `n` known members, including dead and departed
+ * ones (SWIM §4.1).
+ */
 export function retransmitLimit(mult: number, n: number): number {
   return mult * Math.ceil(Math.log10(n + 1));
 }
 
 /**
- * When all but one in ten thousand of `n` members know what some have been told, by the model of Serf's convergence simulator,
- * share = 1 / (1 + (n + 1) e^(-fanout × rounds)), and a round more.
+ * Estimates the time for a broadcast to reach 99.99% of `n` members, plus one round. Uses the model
+ * of Serf's convergence simulator: share = 1 / (1 + (n + 1) e^(-fanout × rounds)).
  */
-export function spreadMs(timing: Timing, n: number): number {
+export function estimateConvergenceMs(timing: Timing, n: number): number {
   const rounds = Math.log((n + 1) * 9_999) / timing.gossipNodes;
   return (Math.ceil(rounds) + 1) * timing.gossipIntervalMs;
 }

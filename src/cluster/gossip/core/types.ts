@@ -9,16 +9,16 @@ export interface Address {
 
 export type MemberState = "alive" | "suspect" | "dead" | "left";
 
-/** A member as this node knows it. */
+/** This node's view of a member. */
 export interface Member extends Address {
   readonly name: string;
   readonly meta: Uint8Array | undefined;
   readonly versions: Uint8Array | undefined;
   readonly incarnation: number;
   readonly state: MemberState;
-  /** When the state began, by this node's clock. */
+  /** Local time of the last state change. */
   readonly sinceMs: number;
-  /** Who accuses a suspect, in order; empty otherwise. */
+  /** Members that suspect this one, in order. Empty unless the state is suspect. */
   readonly accusers: readonly string[];
 }
 
@@ -30,42 +30,51 @@ export interface GossipOptions {
   /** Six bytes: lowest, highest and current version of memberlist, then of Serf. */
   readonly versions: Uint8Array;
   readonly timing: Timing;
-  /** A whole number from 0 to `below` - 1. */
+  /** Returns a random integer in [0, below). */
   readonly random: (below: number) => number;
   readonly encode: (message: DatagramMessage) => Uint8Array;
-  /** What a direct ack carries: this node's coordinate. */
+  /** Returns the payload for direct acks: this node's coordinate. */
   readonly ackPayload: () => Uint8Array | undefined;
-  /** Told after the broadcasts of membership, in the room that is left: encoded messages. */
-  readonly moreBroadcasts: (roomBytes: number) => readonly Uint8Array[];
-  /** Why a member may not be let in; `undefined`: it may. Asked for every alive message and for every entry of a join. */
+  /** Returns encoded messages to fill the space left after membership broadcasts. */
+  readonly moreBroadcasts: (limitBytes: number) => readonly Uint8Array[];
+  /**
+   * Returns the reason to reject a member, or `undefined` to admit it. Called for every alive
+   * message and every entry in a join.
+   */
   readonly refuse?: (member: Alive | PushPullNode) => string | undefined;
-  /** Why a whole list may not come in with a join, once each entry may. */
+  /**
+   * Returns the reason to reject a join's member list as a whole. Called after each entry has
+   * passed.
+   */
   readonly refuseList?: (members: readonly PushPullNode[]) => string | undefined;
-  /** Members known and believed alive from the start, without a word about them: a simulation's way into a pool that stands already. */
+  /**
+   * Members assumed alive at startup, without broadcasts. Lets simulations start with an
+   * established pool.
+   */
   readonly known?: readonly PushPullNode[];
-  /** Bytes of a datagram set aside for sealing; 0 when encryption is off. */
+  /** Returns the bytes reserved per datagram for encryption, or 0 if it is off. */
   readonly reservedBytes: () => number;
 }
 
 export type GossipEvent =
-  /** Time has passed; does what is due. */
+  /** Runs any timers that are due. */
   | { readonly kind: "tick" }
   /** Messages of one datagram, in order. */
   | { readonly kind: "datagram"; readonly from: Address; readonly messages: readonly DatagramMessage[] }
-  /** The other side's list, from a push/pull. */
+  /** A peer's member list from a push/pull. */
   | { readonly kind: "merge"; readonly join: boolean; readonly nodes: readonly PushPullNode[] }
-  /** A stream ping of ours was answered. */
+  /** A TCP ping was acknowledged. */
   | { readonly kind: "stream-ack"; readonly seqNo: number }
-  /** A datagram of ours could not even be handed to the system: the fault is here, so nobody is accused. */
+  /** A datagram could not be sent. The failure is local, so the target is not suspected. */
   | { readonly kind: "send-failed"; readonly to: Address }
-  /** This process stood still for so long: neither its own probes nor its suspicions may count that time. */
+  /** The process was stalled for this long. Probes and suspicions must not count that time. */
   | { readonly kind: "stalled"; readonly ms: number }
   | { readonly kind: "update-meta"; readonly meta: Uint8Array }
-  /** From now on what waits is told as fast as it can be: we are about to go. */
+  /** Speed up gossip because this node is about to leave. */
   | { readonly kind: "hurry" }
-  /** Tell everybody that we go; `left` follows as an effect. */
+  /** Broadcast that this node is leaving. A `left` effect follows. */
   | { readonly kind: "leave" }
-  /** Forget a member that is dead or left. */
+  /** Remove a dead or departed member. */
   | { readonly kind: "forget"; readonly name: string };
 
 export type GossipEffect =
@@ -74,14 +83,14 @@ export type GossipEffect =
   | { readonly kind: "stream-ping"; readonly to: Address; readonly ping: Ping; readonly deadlineMs: number }
   | { readonly kind: "push-pull"; readonly to: Address; readonly name: string }
   | { readonly kind: "member"; readonly change: "join" | "leave" | "update"; readonly member: Member }
-  /** Somebody else claims a name that is taken. */
+  /** Another node claims a name that is already in use. */
   | { readonly kind: "conflict"; readonly existing: Member; readonly other: Alive }
   | { readonly kind: "refused"; readonly name: string; readonly reason: string }
-  /** Nothing of a push/pull was taken over. */
+  /** A push/pull was rejected and nothing was merged. */
   | { readonly kind: "merge-refused"; readonly name: string; readonly reason: string }
-  /** The user messages of one datagram, in the order in which they stand there: not that in which they were sent. */
+  /** The user messages of one datagram, in packet order rather than send order. */
   | { readonly kind: "user"; readonly payloads: readonly Uint8Array[] }
-  /** A direct ack: how long it took and what it carried. */
+  /** The round-trip time and payload of a direct ack. */
   | { readonly kind: "round-trip"; readonly name: string; readonly rttMs: number; readonly payload: Uint8Array | undefined }
   | { readonly kind: "left" }
   /** For logs and metrics. */

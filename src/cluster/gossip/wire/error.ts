@@ -1,6 +1,6 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 
-/** A message from the network that is not as the protocol has it. It is dropped and counted; the agent lives. */
+/** A malformed network message. It is dropped and counted, and is never fatal. */
 export class WireError extends KvorumError {
   override readonly name: string = "WireError";
   constructor(message: string, options?: { readonly cause?: unknown }) {
@@ -8,12 +8,12 @@ export class WireError extends KvorumError {
   }
 }
 
-/** Bytes are missing: of a datagram it is as bad as any other fault, of a stream more may come. */
+/** An incomplete message. For a datagram this is final; on a stream, more bytes may follow. */
 export class TruncatedError extends WireError {
-  /** How many bytes there must be at least, counted from the first, before it is worth another look. */
+  /** Minimum total length needed before decoding is worth retrying. */
   readonly neededBytes: number;
   constructor(neededBytes: number) {
-    super("Cannot read message: it ends in the middle");
+    super("Cannot read message: it is truncated");
     this.neededBytes = neededBytes;
   }
 }

@@ -13,12 +13,12 @@ const compress: Codec<{ algorithm: number; buffer: Uint8Array | undefined }> = s
 });
 const CRC_BYTES = 5;
 
-/** Bytes that a compound of `parts` messages adds to them. */
+/** Returns the header size of a compound message with `parts` parts. */
 export function compoundOverheadBytes(parts: number): number {
   return 2 + 2 * parts;
 }
 
-/** Several messages as one. Each is at most 65,535 bytes; at least one, at most 127. */
+/** Combines 1 to 127 messages, each at most 65,535 bytes, into a compound message. */
 export function encodeCompound(parts: readonly Uint8Array[]): Buffer {
   if (parts.length === 0 || parts.length > MAX_COMPOUND_PARTS)
     throw new WireError(`Cannot make compound: ${parts.length} parts are not 1 to ${MAX_COMPOUND_PARTS}`);
@@ -29,7 +29,10 @@ export function encodeCompound(parts: readonly Uint8Array[]): Buffer {
   return Buffer.concat([header, ...parts]);
 }
 
-/** The message compressed, when that is shorter; itself otherwise. Streams are compressed `always`, as real senders do. */
+/**
+ * Compresses a message if that makes it smaller. `always` forces compression, as memberlist does
+ * for streams.
+ */
 export function encodeCompressed(message: Uint8Array, always = false): Uint8Array {
   const out = new Packer(message.length);
   out.byte(TYPE.compress);
@@ -38,7 +41,7 @@ export function encodeCompressed(message: Uint8Array, always = false): Uint8Arra
   return always || packed.length < message.length ? packed : message;
 }
 
-/** The checksum layer, for a peer whose memberlist speaks version 5. */
+/** Adds the checksum layer, which requires memberlist protocol 5. */
 export function encodeCrc(message: Uint8Array): Buffer {
   const out = Buffer.allocUnsafe(CRC_BYTES + message.length);
   out[0] = TYPE.hasCrc;
@@ -47,16 +50,16 @@ export function encodeCrc(message: Uint8Array): Buffer {
   return out;
 }
 
-/** Checks and takes off a checksum layer where there is one. */
+/** Verifies and removes the checksum layer, if present. */
 export function stripCrc(datagram: Uint8Array): Uint8Array {
   if (datagram[0] !== TYPE.hasCrc || datagram.length < CRC_BYTES) return datagram;
   const inner = datagram.subarray(CRC_BYTES);
-  const told = Buffer.from(datagram.buffer, datagram.byteOffset, CRC_BYTES).readUInt32BE(1);
-  if (told !== crc32(inner)) throw new WireError("Cannot read datagram: its checksum is wrong");
+  const expected = Buffer.from(datagram.buffer, datagram.byteOffset, CRC_BYTES).readUInt32BE(1);
+  if (expected !== crc32(inner)) throw new WireError("Cannot read datagram: its checksum is wrong");
   return inner;
 }
 
-/** The bytes inside a compress layer, at most `maxBytes`. */
+/** Decompresses a message to at most `maxBytes`. */
 export function decodeCompressed(message: Uint8Array, maxBytes: number): Buffer {
   const { algorithm, buffer } = compress.read(new Unpacker(message, 1));
   if (algorithm !== 0) throw new WireError(`Cannot unpack message: algorithm ${algorithm} is unknown`);
@@ -65,9 +68,12 @@ export function decodeCompressed(message: Uint8Array, maxBytes: number): Buffer 
   return plain;
 }
 
-/** Takes compress and compound layers off: the messages inside, in order. Broken parts are handed to `broken` and left out. */
-export function openLayers(message: Uint8Array, maxBytes: number, broken: (error: WireError) => void): readonly Uint8Array[] {
-  const open: Uint8Array[] = [];
+/**
+ * Unwraps compression and compound layers and returns the inner messages in order. Malformed parts
+ * are reported to `onError` and skipped.
+ */
+export function unwrapLayers(message: Uint8Array, maxBytes: number, onError: (error: WireError) => void): readonly Uint8Array[] {
+  const messages: Uint8Array[] = [];
   let budget = maxBytes;
   const visit = (part: Uint8Array, depth: number): void => {
     if (depth > MAX_LAYERS) throw new WireError("Cannot read message: layers nest too deep");
@@ -77,18 +83,18 @@ export function openLayers(message: Uint8Array, maxBytes: number, broken: (error
       visit(plain, depth + 1);
     } else if (part[0] === TYPE.compound) for (const inner of compoundParts(part)) guarded(inner, depth + 1);
     else if (part.length === 0) throw new WireError("Cannot read message: a part is empty");
-    else open.push(part);
+    else messages.push(part);
   };
   const guarded = (part: Uint8Array, depth: number): void => {
     try {
       visit(part, depth);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
-      broken(error);
+      onError(error);
     }
   };
   guarded(message, 0);
-  return open;
+  return messages;
 }
 
 function* compoundParts(message: Uint8Array): Iterable<Uint8Array> {

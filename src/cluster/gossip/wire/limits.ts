@@ -1,18 +1,32 @@
-/** Parts of one compound: real readers compute the length of its header modulo 256, and mis-split anything larger. */
+/**
+ * Maximum parts in a compound message. Memberlist computes the header length modulo 256 and splits
+ * larger ones incorrectly.
+ */
 export const MAX_COMPOUND_PARTS = 127;
-/** How deep compress and compound may nest: real senders nest twice; more is an attempt to burn time. */
+/**
+ * Maximum nesting of compression and compound layers. Memberlist uses two; the limit prevents CPU
+ * exhaustion.
+ */
 export const MAX_LAYERS = 8;
-/** What one compressed message may unpack to: well over the largest push/pull of thousands of members, and no bomb. */
+/**
+ * Maximum decompressed message size. Fits a push/pull of thousands of members while stopping
+ * decompression bombs.
+ */
 export const MAX_UNPACKED_BYTES = 20 * 1024 * 1024;
-/** Longer stream messages go as they are: in the time that it takes to compress them, a local network carries several times as much. */
+/**
+ * Larger stream messages are sent uncompressed, because compressing is several times slower than a
+ * LAN transfer.
+ */
 export const MAX_COMPRESSED_BYTES = 32 * 1024;
-/** What one compressed datagram may unpack to: a datagram carries 1,400 bytes before compression, a reader takes any UDP size. */
+/**
+ * Maximum decompressed datagram size. Senders use 1,400 bytes, but receivers accept any UDP size.
+ */
 export const MAX_UNPACKED_DATAGRAM_BYTES = 256 * 1024;
-/** A sealed stream message; the same bound as real readers have. */
+/** Maximum size of an encrypted stream message. Matches memberlist. */
 export const MAX_SEALED_BYTES = 20 * 1024 * 1024;
-/** Nodes in one push/pull: no real pool comes near, and each costs memory before it is checked. */
+/** Maximum nodes in a push/pull. Far above any real pool; bounds memory use before validation. */
 export const MAX_PUSH_PULL_NODES = 100_000;
-/** Depth of a value that is skipped since nobody knows its field. */
+/** Maximum nesting depth when skipping an unknown field. */
 export const MAX_SKIP_DEPTH = 16;
-/** Bytes looked through for one stream message, all attempts together: sixteen times the largest. */
-export const MAX_STREAM_EFFORT_BYTES = 16 * MAX_UNPACKED_BYTES;
+/** Maximum bytes scanned across all attempts to decode one stream message. */
+export const MAX_STREAM_SCAN_BYTES = 16 * MAX_UNPACKED_BYTES;

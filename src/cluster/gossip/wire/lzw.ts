@@ -6,7 +6,10 @@ const FIRST = 258;
 const MAX_WIDTH = 12;
 const TABLE = 1 << MAX_WIDTH;
 
-/** Compresses as Go's compress/lzw does with 8-bit literals, least significant bit first (the GIF variant), clear code first. */
+/**
+ * Compresses like Go's compress/lzw: 8-bit literals, LSB first (the GIF variant), with a leading
+ * clear code.
+ */
 export function lzwCompress(input: Uint8Array): Buffer {
   const out = new BitWriter(input.length);
   let children = new Map<number, number>();
@@ -38,7 +41,10 @@ export function lzwCompress(input: Uint8Array): Buffer {
   return out.finish();
 }
 
-/** Unpacks what either writer makes, with a clear code first or without. Refuses what would be larger than `maxBytes`. */
+/**
+ * Decompresses LZW data with or without a leading clear code. Throws if the output would exceed
+ * `maxBytes`.
+ */
 export function lzwDecompress(input: Uint8Array, maxBytes: number): Buffer {
   const prefixes = new Uint16Array(TABLE);
   const suffixes = new Uint8Array(TABLE);
@@ -120,7 +126,7 @@ class BitReader {
   take(width: number): number {
     while (this.#count < width) {
       const byte = this.#input[this.#at++];
-      if (byte === undefined) throw new WireError("Cannot unpack message: it ends in the middle");
+      if (byte === undefined) throw new WireError("Cannot unpack message: it is truncated");
       this.#bits |= byte << this.#count;
       this.#count += 8;
     }
@@ -145,18 +151,18 @@ class GrowingBuffer {
     return this.#length;
   }
 
-  at(place: number): number {
-    return this.#bytes[place] ?? 0;
+  at(index: number): number {
+    return this.#bytes[index] ?? 0;
   }
 
   push(byte: number): void {
-    this.#room(1);
+    this.#reserve(1);
     this.#bytes[this.#length++] = byte;
   }
 
-  /** Writes the string of a code, `length` bytes long, from its end backwards. */
+  /** Writes the `length`-byte expansion of a code, back to front. */
   expand(code: number, length: number, prefixes: Uint16Array, suffixes: Uint8Array): void {
-    this.#room(length);
+    this.#reserve(length);
     let at = this.#length + length - 1;
     let from = code;
     for (; from >= CLEAR && at >= this.#length; at--) {
@@ -171,7 +177,7 @@ class GrowingBuffer {
     return this.#bytes.subarray(0, this.#length);
   }
 
-  #room(count: number): void {
+  #reserve(count: number): void {
     const needed = this.#length + count;
     if (needed > this.#max) throw new WireError(`Cannot unpack message: it is larger than ${this.#max} bytes`);
     if (needed > this.#bytes.length)

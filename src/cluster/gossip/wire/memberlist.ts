@@ -83,23 +83,23 @@ const pushPullNode: Codec<PushPullNode> = struct({
   versions: { wire: "Vsn", codec: bytes },
 });
 
-/** One message of a datagram, type byte first, without layers. */
+/** Encodes one datagram message with its type byte and no outer layers. */
 export function encodeMessage(message: DatagramMessage): Buffer {
   switch (message.kind) {
     case "ping":
-      return packed(TYPE.ping, ping, message);
+      return encodeWithType(TYPE.ping, ping, message);
     case "indirect-ping":
-      return packed(TYPE.indirectPing, indirectPing, message);
+      return encodeWithType(TYPE.indirectPing, indirectPing, message);
     case "ack":
-      return packed(TYPE.ack, ack, message);
+      return encodeWithType(TYPE.ack, ack, message);
     case "nack":
-      return packed(TYPE.nack, nack, message);
+      return encodeWithType(TYPE.nack, nack, message);
     case "suspect":
-      return packed(TYPE.suspect, suspect, message);
+      return encodeWithType(TYPE.suspect, suspect, message);
     case "dead":
-      return packed(TYPE.dead, dead, message);
+      return encodeWithType(TYPE.dead, dead, message);
     case "alive":
-      return packed(TYPE.alive, alive, message);
+      return encodeWithType(TYPE.alive, alive, message);
     case "user":
       return Buffer.concat([Uint8Array.of(TYPE.user), message.payload]);
     default:
@@ -107,7 +107,7 @@ export function encodeMessage(message: DatagramMessage): Buffer {
   }
 }
 
-/** Throws `WireError` for what is not one whole message of a known type. */
+/** Decodes one datagram message. Throws `WireError` if it is incomplete or of an unknown type. */
 export function decodeMessage(bytesIn: Uint8Array): DatagramMessage {
   const from = new Unpacker(bytesIn, 1);
   switch (bytesIn[0]) {
@@ -132,14 +132,14 @@ export function decodeMessage(bytesIn: Uint8Array): DatagramMessage {
   }
 }
 
-/** One message of a stream, plain. */
+/** Encodes a stream message without compression or encryption. */
 export function encodeStreamMessage(message: StreamMessage): Buffer {
   switch (message.kind) {
     case "ping":
     case "ack":
       return encodeMessage(message);
     case "error":
-      return packed(TYPE.error, error, message);
+      return encodeWithType(TYPE.error, error, message);
     case "user": {
       const out = new Packer(message.payload.length + 32);
       out.byte(TYPE.user);
@@ -154,7 +154,10 @@ export function encodeStreamMessage(message: StreamMessage): Buffer {
   }
 }
 
-/** One whole plain message of a stream. Throws `TruncatedError` while bytes are missing, `WireError` when it can never become one. */
+/**
+ * Decodes a plain stream message. Throws `TruncatedError` if more bytes are needed, or `WireError`
+ * if it is malformed.
+ */
 export function decodeStreamMessage(bytesIn: Uint8Array): StreamMessage {
   const from = new Unpacker(bytesIn, 1);
   switch (bytesIn[0]) {
@@ -186,21 +189,21 @@ function encodePushPull(message: PushPull): Buffer {
   const out = new Packer(message.nodes.length * 256 + message.userState.length + 64);
   out.byte(TYPE.pushPull);
   pushPullHeader.write(out, { nodes: message.nodes.length, userStateLength: message.userState.length, join: message.join });
-  for (const node of message.nodes) out.append(packedNode(node));
+  for (const node of message.nodes) out.append(encodeNode(node));
   out.append(message.userState);
   return out.bytes();
 }
 
-/** In a large pool, whoever joins is told of thousands of members that have not changed since the last one did. */
-const packedNodes = new WeakMap<PushPullNode, Uint8Array>();
+/** Cache of encoded nodes. In a large pool, each join resends thousands of unchanged members. */
+const encodedNodes = new WeakMap<PushPullNode, Uint8Array>();
 
-function packedNode(node: PushPullNode): Uint8Array {
-  const known = packedNodes.get(node);
-  if (known !== undefined) return known;
+function encodeNode(node: PushPullNode): Uint8Array {
+  const cached = encodedNodes.get(node);
+  if (cached !== undefined) return cached;
   const out = new Packer();
   pushPullNode.write(out, node);
   const bytes = Uint8Array.from(out.bytes());
-  packedNodes.set(node, bytes);
+  encodedNodes.set(node, bytes);
   return bytes;
 }
 
@@ -209,7 +212,7 @@ function tail(bytesIn: Uint8Array, at: number, length: number): Uint8Array {
   return Uint8Array.from(bytesIn.subarray(at, at + length));
 }
 
-function packed<T>(type: number, codec: Codec<T>, value: T): Buffer {
+function encodeWithType<T>(type: number, codec: Codec<T>, value: T): Buffer {
   const out = new Packer();
   out.byte(type);
   codec.write(out, value);

@@ -1,8 +1,9 @@
 import { assert } from "../../../lib/util/assert.ts";
 
 /**
- * Writes the old MessagePack dialect of memberlist and Serf: text and bytes alike as raw, never str8, bin or ext; integers in
- * their shortest form, non-negative ones unsigned; floats always in eight bytes.
+ * Writes the legacy MessagePack format used by memberlist and Serf. Strings and bytes are both raw
+ * (no str8, bin or ext), integers use the shortest form and are unsigned if non-negative, and
+ * floats take eight bytes.
  */
 export class Packer {
   #buffer: Buffer;
@@ -12,20 +13,20 @@ export class Packer {
     this.#buffer = Buffer.allocUnsafe(sizeHint);
   }
 
-  /** What has been written so far, without a copy: valid until the next write. */
+  /** Returns a view of the output, valid until the next write. */
   bytes(): Buffer {
     return this.#buffer.subarray(0, this.#length);
   }
 
-  /** A byte as it is, outside MessagePack: message types and headers. */
+  /** Writes a literal byte outside MessagePack, for message types and headers. */
   byte(value: number): void {
-    const at = this.#room(1);
+    const at = this.#reserve(1);
     this.#buffer[at] = value;
   }
 
-  /** Bytes as they are, without a header. */
+  /** Writes literal bytes without a header. */
   append(bytes: Uint8Array): void {
-    const at = this.#room(bytes.length);
+    const at = this.#reserve(bytes.length);
     this.#buffer.set(bytes, at);
   }
 
@@ -40,7 +41,7 @@ export class Packer {
   text(value: string): void {
     const length = Buffer.byteLength(value, "utf8");
     this.#rawHeader(length);
-    const at = this.#room(length);
+    const at = this.#reserve(length);
     this.#buffer.write(value, at, length, "utf8");
   }
 
@@ -51,7 +52,7 @@ export class Packer {
 
   float(value: number): void {
     this.byte(0xcb);
-    const at = this.#room(8);
+    const at = this.#reserve(8);
     this.#buffer.writeDoubleBE(value, at);
   }
 
@@ -65,7 +66,7 @@ export class Packer {
     }
   }
 
-  /** The header of a map of `count` pairs; keys and values follow. */
+  /** Writes a map header. The caller then writes `count` key-value pairs. */
   map(count: number): void {
     this.#countHeader(count, { fix: 0x80, wide: 0xde });
   }
@@ -89,7 +90,7 @@ export class Packer {
   #long(value: bigint): void {
     assert(value >= -(1n << 63n) && value < 1n << 64n, "an integer on the wire fits 64 bits");
     this.byte(value < 0n ? 0xd3 : 0xcf);
-    const at = this.#room(8);
+    const at = this.#reserve(8);
     this.#buffer.writeBigUInt64BE(BigInt.asUintN(64, value), at);
   }
 
@@ -112,18 +113,18 @@ export class Packer {
 
   #tagged16(tag: number, value: number): void {
     this.byte(tag);
-    const at = this.#room(2);
+    const at = this.#reserve(2);
     this.#buffer.writeUInt16BE(value, at);
   }
 
   #tagged32(tag: number, value: number): void {
     this.byte(tag);
-    const at = this.#room(4);
+    const at = this.#reserve(4);
     this.#buffer.writeUInt32BE(value, at);
   }
 
-  /** Makes room and gives where it begins; the buffer may be another one afterwards. */
-  #room(count: number): number {
+  /** Reserves `count` bytes and returns their offset. May reallocate the buffer. */
+  #reserve(count: number): number {
     const at = this.#length;
     this.#length = at + count;
     if (this.#length > this.#buffer.length) {

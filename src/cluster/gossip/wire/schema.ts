@@ -1,9 +1,9 @@
 import type { Packer } from "./pack.ts";
 import type { Unpacker } from "./unpack.ts";
 
-/** How a value of one type stands on the wire. */
+/** Encodes and decodes values of one type. */
 export interface Codec<T> {
-  /** What a missing or nil field stands for. */
+  /** The value of a missing or nil field. */
   readonly zero: T;
   write(out: Packer, value: T): void;
   read(from: Unpacker): T;
@@ -12,7 +12,7 @@ export interface Codec<T> {
 const integer = (max: number): Codec<number> => ({ zero: 0, write: (out, value) => out.int(value), read: (from) => from.unsigned(max) });
 
 export const text: Codec<string> = { zero: "", write: (out, value) => out.text(value), read: (from) => from.text() };
-/** Bytes; `undefined` stands for none. */
+/** A byte string, where `undefined` is nil. */
 export const bytes: Codec<Uint8Array | undefined> = {
   zero: undefined,
   write: (out, value) => (value === undefined ? out.nil() : out.raw(value)),
@@ -23,12 +23,12 @@ export const float: Codec<number> = { zero: 0, write: (out, value) => out.float(
 export const u8 = integer(0xff);
 export const u16 = integer(0xffff);
 export const u32 = integer(0xffff_ffff);
-/** An int64 that is never negative and never large here: counts and ports. */
+/** A non-negative int64 within the safe integer range, for counts and ports. */
 export const count = integer(Number.MAX_SAFE_INTEGER);
 export const u64: Codec<bigint> = { zero: 0n, write: (out, value) => out.int(value), read: (from) => from.uint64() };
 export const i64: Codec<bigint> = { zero: 0n, write: (out, value) => out.int(value), read: (from) => from.int64() };
 
-/** `undefined` is nil: real agents write it for an absent list. */
+/** Returns a list codec. `undefined` is encoded as nil, as Go does for a nil slice. */
 export function listOf<T>(element: Codec<T>): Codec<readonly T[] | undefined> {
   return {
     zero: undefined,
@@ -47,7 +47,7 @@ export function listOf<T>(element: Codec<T>): Codec<readonly T[] | undefined> {
   };
 }
 
-/** A map with text keys. */
+/** Returns a codec for a map with string keys. */
 export function mapOf<T>(element: Codec<T>): Codec<ReadonlyMap<string, T> | undefined> {
   return {
     zero: undefined,
@@ -71,7 +71,7 @@ export function mapOf<T>(element: Codec<T>): Codec<ReadonlyMap<string, T> | unde
   };
 }
 
-/** A pointer: nil or a value. */
+/** Returns a codec for a nullable value, like a Go pointer. */
 export function orNil<T>(inner: Codec<T>): Codec<T | undefined> {
   return {
     zero: undefined,
@@ -87,14 +87,15 @@ export function orNil<T>(inner: Codec<T>): Codec<T | undefined> {
 interface Field<T> {
   readonly wire: string;
   readonly codec: Codec<T>;
-  /** Left out when it is the zero value. */
+  /** Omit the field when it has the zero value. */
   readonly optional?: boolean;
 }
 type Fields<T> = { readonly [K in keyof T]-?: Field<T[K]> };
 
 /**
- * A struct: a map with the field names as keys, written in byte order of those names; `fields` in the order of their declaration,
- * which matters to readers when the struct arrives as a list. Unknown keys are passed over, missing ones are zero.
+ * Returns a struct codec. Structs are written as maps with keys in byte order. `fields` must be in
+ * Go declaration order, because a struct may also arrive as a list. Unknown keys are skipped and
+ * missing ones are zero.
  */
 export function struct<T extends object>(fields: Fields<T>): Codec<T> {
   const declared = Object.entries(fields) as [keyof T & string, Field<T[keyof T & string]>][];

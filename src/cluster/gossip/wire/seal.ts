@@ -4,25 +4,25 @@ import { WireError } from "./error.ts";
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 const BLOCK = 16;
-/** Version byte, nonce and tag around a sealed message of version 1. */
+/** Size of the version byte, nonce and tag in a version 1 encrypted message. */
 export const SEAL_OVERHEAD_BYTES = 1 + NONCE_BYTES + TAG_BYTES;
 
-/** Whether these bytes can be a gossip key: AES-128, AES-192 or AES-256. */
-export function isKey(key: Uint8Array): boolean {
+/** Returns whether the key has a valid length for AES-128, AES-192 or AES-256. */
+export function isValidGossipKey(key: Uint8Array): boolean {
   return key.length === 16 || key.length === 24 || key.length === 32;
 }
 
 export interface SealOptions {
   readonly key: Uint8Array;
-  /** 12 bytes, never twice under one key. */
+  /** 12 bytes. Must never be reused with the same key. */
   readonly nonce: Uint8Array;
-  /** 0 pads to whole blocks and is for readers of memberlist protocol 1 only. */
+  /** Version 0 adds block padding and is needed only for memberlist protocol 1. */
   readonly version: 0 | 1;
-  /** Sealed along, not sent: the header of a stream; empty for a datagram. */
+  /** Additional authenticated data: the stream header, or empty for a datagram. */
   readonly associated: Uint8Array;
 }
 
-/** Seals with AES-GCM: version, nonce, ciphertext, tag. */
+/** Encrypts with AES-GCM. The output is the version, nonce, ciphertext and tag. */
 export function seal(plain: Uint8Array, options: SealOptions): Buffer {
   const cipher = createCipheriv(algorithm(options.key), options.key, options.nonce);
   cipher.setAAD(options.associated);
@@ -31,25 +31,28 @@ export function seal(plain: Uint8Array, options: SealOptions): Buffer {
   return Buffer.concat([Uint8Array.of(options.version), options.nonce, ...body, cipher.getAuthTag()]);
 }
 
-/** Opens with the first of `keys` that fits. `undefined` when none does or the bytes cannot be a sealed message. */
+/**
+ * Decrypts with the first key that works. Returns `undefined` if none does or the message is
+ * malformed.
+ */
 export function unseal(sealed: Uint8Array, keys: readonly Uint8Array[], associated: Uint8Array): Buffer | undefined {
   const version = sealed[0];
   if ((version !== 0 && version !== 1) || sealed.length < SEAL_OVERHEAD_BYTES) return undefined;
   for (const key of keys) {
-    const plain = open(sealed, key, associated);
+    const plain = tryDecrypt(sealed, key, associated);
     if (plain !== undefined) return version === 0 ? unpad(plain) : plain;
   }
   return undefined;
 }
 
-function open(sealed: Uint8Array, key: Uint8Array, associated: Uint8Array): Buffer | undefined {
+function tryDecrypt(sealed: Uint8Array, key: Uint8Array, associated: Uint8Array): Buffer | undefined {
   const decipher = createDecipheriv(algorithm(key), key, sealed.subarray(1, 1 + NONCE_BYTES));
   decipher.setAAD(associated);
   decipher.setAuthTag(sealed.subarray(sealed.length - TAG_BYTES));
   try {
     return Buffer.concat([decipher.update(sealed.subarray(1 + NONCE_BYTES, sealed.length - TAG_BYTES)), decipher.final()]);
   } catch {
-    return undefined; // the tag does not match: another key's message, or a forged one
+    return undefined; // authentication failed: wrong key or forged message
   }
 }
 

@@ -91,29 +91,31 @@ const tagFilter: Codec<{ tag: string; expression: string }> = struct({ tag: { wi
 const names = listOf(text);
 const tagMap = mapOf(text);
 
-/** One Serf message, its type byte first: what stands inside a user message, a push/pull or a query's payload. */
+/**
+ * Encodes a Serf message with its type byte, for use in a user message, push/pull or query payload.
+ */
 export function encodeSerf(message: SerfMessage): Buffer {
   switch (message.kind) {
     case "leave":
-      return packed(TYPE.leave, leave, message);
+      return encodeWithType(TYPE.leave, leave, message);
     case "join":
-      return packed(TYPE.join, join, message);
+      return encodeWithType(TYPE.join, join, message);
     case "state":
-      return packed(TYPE.state, serfState, message);
+      return encodeWithType(TYPE.state, serfState, message);
     case "event":
-      return packed(TYPE.event, userEvent, message);
+      return encodeWithType(TYPE.event, userEvent, message);
     case "query":
-      return packed(TYPE.query, query, message);
+      return encodeWithType(TYPE.query, query, message);
     case "response":
-      return packed(TYPE.response, response, message);
+      return encodeWithType(TYPE.response, response, message);
     case "conflict":
-      return packed(TYPE.conflict, conflictMember, message.member);
+      return encodeWithType(TYPE.conflict, conflictMember, message.member);
     case "key-request":
-      return packed(TYPE.keyRequest, keyRequest, message);
+      return encodeWithType(TYPE.keyRequest, keyRequest, message);
     case "key-response":
-      return packed(TYPE.keyResponse, keyResponse, message);
+      return encodeWithType(TYPE.keyResponse, keyResponse, message);
     case "relay": {
-      const header = packed(TYPE.relay, relayHeader, { address: { ip: message.ip, port: message.port, zone: message.zone }, name: message.name });
+      const header = encodeWithType(TYPE.relay, relayHeader, { address: { ip: message.ip, port: message.port, zone: message.zone }, name: message.name });
       return Buffer.concat([header, message.inner]);
     }
     default:
@@ -121,7 +123,7 @@ export function encodeSerf(message: SerfMessage): Buffer {
   }
 }
 
-/** Throws `WireError` for what is not a message of a known type. */
+/** Decodes a Serf message. Throws `WireError` if it is malformed or of an unknown type. */
 export function decodeSerf(bytesIn: Uint8Array): SerfMessage {
   const from = new Unpacker(bytesIn, 1);
   switch (bytesIn[0]) {
@@ -152,12 +154,15 @@ export function decodeSerf(bytesIn: Uint8Array): SerfMessage {
   }
 }
 
-/** A node's meta: its tags. Limit 512 bytes, checked by whoever sets tags. */
+/** Encodes tags as node metadata. The caller must enforce the 512-byte limit. */
 export function encodeTags(tags: ReadonlyMap<string, string>): Buffer {
-  return packed(META_MAGIC, tagMap, tags);
+  return encodeWithType(META_MAGIC, tagMap, tags);
 }
 
-/** Meta without the leading byte is the bare role of Serf protocol 2; a broken map gives what could be read. */
+/**
+ * Decodes node metadata into tags. Without the magic byte, it is a bare role (Serf protocol 2). A
+ * malformed map yields the tags read so far.
+ */
 export function decodeTags(meta: Uint8Array | undefined): ReadonlyMap<string, string> {
   if (meta === undefined || meta[0] !== META_MAGIC) return new Map([["role", Buffer.from(meta ?? []).toString("utf8")]]);
   const tags = new Map<string, string>();
@@ -170,12 +175,15 @@ export function decodeTags(meta: Uint8Array | undefined): ReadonlyMap<string, st
   return tags;
 }
 
-/** The payload of a direct ack. */
+/** Encodes a coordinate as the payload of a direct ack. */
 export function encodeCoordinate(value: Coordinate): Buffer {
-  return packed(COORDINATE_VERSION, coordinate, value);
+  return encodeWithType(COORDINATE_VERSION, coordinate, value);
 }
 
-/** `undefined` when the payload holds no coordinate of a version known here. Throws `WireError` when it is broken. */
+/**
+ * Decodes a coordinate. Returns `undefined` if it is absent or has an unknown version, and throws
+ * `WireError` if it is malformed.
+ */
 export function decodeCoordinate(payloadIn: Uint8Array | undefined): Coordinate | undefined {
   if (payloadIn === undefined || payloadIn[0] !== COORDINATE_VERSION) return undefined;
   const read = coordinate.read(new Unpacker(payloadIn, 1));
@@ -183,17 +191,20 @@ export function decodeCoordinate(payloadIn: Uint8Array | undefined): Coordinate 
 }
 
 export function encodeFilter(filter: QueryFilter): Buffer {
-  return filter.kind === "nodes" ? packed(FILTER.nodes, names, filter.names) : packed(FILTER.tag, tagFilter, filter);
+  return filter.kind === "nodes" ? encodeWithType(FILTER.nodes, names, filter.names) : encodeWithType(FILTER.tag, tagFilter, filter);
 }
 
-/** `undefined` for a filter of an unknown type, which nobody passes. Throws `WireError` when it is broken. */
+/**
+ * Decodes a query filter. Returns `undefined` for an unknown type, which matches no node, and
+ * throws `WireError` if it is malformed.
+ */
 export function decodeFilter(bytesIn: Uint8Array | undefined): QueryFilter | undefined {
   if (bytesIn?.[0] === FILTER.nodes) return { kind: "nodes", names: names.read(new Unpacker(bytesIn, 1)) ?? [] };
   if (bytesIn?.[0] === FILTER.tag) return { kind: "tag", ...tagFilter.read(new Unpacker(bytesIn, 1)) };
   return undefined;
 }
 
-function packed<T>(type: number, codec: Codec<T>, value: T): Buffer {
+function encodeWithType<T>(type: number, codec: Codec<T>, value: T): Buffer {
   const out = new Packer();
   out.byte(type);
   codec.write(out, value);

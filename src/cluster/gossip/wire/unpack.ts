@@ -2,8 +2,9 @@ import { TruncatedError, WireError } from "./error.ts";
 import { MAX_SKIP_DEPTH } from "./limits.ts";
 
 /**
- * Reads MessagePack as go-msgpack 0.5.5 does into typed fields: each method takes what that library takes for the type and
- * refuses the rest with a `WireError`. nil is the zero value everywhere. Nothing is allocated on the word of a length alone.
+ * Reads MessagePack with the same type coercions as go-msgpack 0.5.5, and throws `WireError` for
+ * anything else. Nil decodes as the zero value. Lengths are checked against the input before
+ * allocating.
  */
 export class Unpacker {
   readonly #bytes: Buffer;
@@ -14,7 +15,7 @@ export class Unpacker {
     this.#at = at;
   }
 
-  /** Where the next value begins. */
+  /** Offset of the next value. */
   get position(): number {
     return this.#at;
   }
@@ -24,7 +25,9 @@ export class Unpacker {
     return bytes === undefined ? "" : bytes.toString("utf8");
   }
 
-  /** A copy; `undefined` for nil and for empty: peers treat both alike. */
+  /**
+   * Reads a copy of a byte string. Returns `undefined` for nil or empty, which peers treat alike.
+   */
   raw(): Uint8Array | undefined {
     const tag = this.#peek();
     if ((tag & 0xf0) === 0x90 || tag === 0xdc || tag === 0xdd) return this.#byteList();
@@ -36,7 +39,7 @@ export class Unpacker {
     const tag = this.#byte();
     if (tag === 0xc3 || tag === 0x01) return true;
     if (tag === 0xc2 || tag === 0x00 || tag === 0xc0) return false;
-    throw this.#wrong("a boolean", tag);
+    throw this.#typeError("a boolean", tag);
   }
 
   float(): number {
@@ -48,7 +51,7 @@ export class Unpacker {
     return Number(this.#integer());
   }
 
-  /** An unsigned integer up to `max`. */
+  /** Reads an unsigned integer up to `max`. */
   unsigned(max: number): number {
     const value = this.#integer();
     if (value < 0n || value > BigInt(max)) throw new WireError(`Cannot read message: integer ${value} at byte ${this.#at} is out of range`);
@@ -67,12 +70,15 @@ export class Unpacker {
     return value;
   }
 
-  /** The number of pairs of a map that begins here; 0 for nil. */
+  /** Reads a map header and returns the number of pairs, or 0 for nil. */
   map(): number {
     return this.#count("a map", 0x80, 0xde, 2);
   }
 
-  /** The number of elements of a list; a map counts as the list of its keys and values. `undefined` for nil. */
+  /**
+   * Reads a list header and returns the length, or `undefined` for nil. A map is read as a flat
+   * list of keys and values.
+   */
   list(): number | undefined {
     const tag = this.#peek();
     if (tag === 0xc0) {
@@ -83,7 +89,7 @@ export class Unpacker {
     return this.#count("a list", 0x90, 0xdc, 1);
   }
 
-  /** Whether the next value is a list rather than a map: a struct may come either way. */
+  /** Returns whether the next value is a list. A struct may be encoded as a list or a map. */
   isList(): boolean {
     const tag = this.#peek();
     return (tag & 0xf0) === 0x90 || tag === 0xdc || tag === 0xdd;
@@ -93,7 +99,7 @@ export class Unpacker {
     return this.#peek() === 0xc0;
   }
 
-  /** Passes over one value of whatever kind. */
+  /** Skips one value of any type. */
   skip(depth = 0): void {
     if (depth > MAX_SKIP_DEPTH) throw new WireError("Cannot read message: a value nests too deep");
     const tag = this.#peek();
@@ -113,17 +119,17 @@ export class Unpacker {
     this.#at++;
     if (tag >= 0xd4 && tag <= 0xd8) this.#take(1 + (1 << (tag - 0xd4)));
     else if (tag >= 0xc7 && tag <= 0xc9) this.#take(this.#length(tag - 0xc7) + 1);
-    else throw this.#wrong("a value", tag);
+    else throw this.#typeError("a value", tag);
   }
 
-  #blob(binToo: boolean): Buffer | undefined {
+  #blob(allowBin: boolean): Buffer | undefined {
     const tag = this.#byte();
     if (tag === 0xc0) return undefined;
     let length: number;
     if ((tag & 0xe0) === 0xa0) length = tag & 0x1f;
     else if (tag >= 0xd9 && tag <= 0xdb) length = this.#length(tag - 0xd9);
-    else if (binToo && tag >= 0xc4 && tag <= 0xc6) length = this.#length(tag - 0xc4);
-    else throw this.#wrong(binToo ? "bytes" : "text", tag);
+    else if (allowBin && tag >= 0xc4 && tag <= 0xc6) length = this.#length(tag - 0xc4);
+    else throw this.#typeError(allowBin ? "bytes" : "text", tag);
     const from = this.#take(length);
     return this.#bytes.subarray(from, from + length);
   }
@@ -135,7 +141,7 @@ export class Unpacker {
     return count === 0 ? undefined : bytes;
   }
 
-  /** A length in 1, 2 or 4 bytes for `size` 0, 1 or 2. */
+  /** Reads a length of 1, 2 or 4 bytes for `size` 0, 1 or 2. */
   #length(size: number): number {
     if (size === 0) return this.#bytes.readUInt8(this.#take(1));
     return size === 1 ? this.#bytes.readUInt16BE(this.#take(2)) : this.#bytes.readUInt32BE(this.#take(4));
@@ -147,8 +153,9 @@ export class Unpacker {
     let count: number;
     if ((tag & 0xf0) === fix) count = tag & 0x0f;
     else if (tag === wide || tag === wide + 1) count = this.#length(tag - wide + 1);
-    else throw this.#wrong(what, tag);
-    if (count * valuesEach > this.#bytes.length - this.#at) throw new TruncatedError(this.#at + count * valuesEach); // each value takes a byte at least
+    else throw this.#typeError(what, tag);
+    // each value takes at least one byte
+    if (count * valuesEach > this.#bytes.length - this.#at) throw new TruncatedError(this.#at + count * valuesEach);
     return count;
   }
 
@@ -176,7 +183,7 @@ export class Unpacker {
       case 0xd3:
         return this.#bytes.readBigInt64BE(this.#take(8));
       default:
-        throw this.#wrong("an integer", tag);
+        throw this.#typeError("an integer", tag);
     }
   }
 
@@ -199,7 +206,7 @@ export class Unpacker {
     return from;
   }
 
-  #wrong(wanted: string, tag: number): WireError {
-    return new WireError(`Cannot read message: byte ${this.#at - 1} is 0x${tag.toString(16)}, which does not begin ${wanted}`);
+  #typeError(expected: string, tag: number): WireError {
+    return new WireError(`Cannot read message: byte ${this.#at - 1} is 0x${tag.toString(16)}, which does not begin ${expected}`);
   }
 }

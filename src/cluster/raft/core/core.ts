@@ -12,17 +12,17 @@ import type { AppendOk, AppendReject, HeartbeatOk, RaftMessage, SnapshotAck } fr
 import type { RaftCoreOptions } from "./options.ts";
 import type { Progress } from "./progress.ts";
 import { holdsLease, releaseReads } from "./read-index.ts";
-import { handleAppendOk, handleHeartbeatOk, handleReject, tellCommitTo } from "./replication.ts";
-import { bootstrap, changeMembership, propose, readIndex, resign, serverUnreachable, stalled, transferLeadership } from "./requests.ts";
+import { handleAppendOk, handleHeartbeatOk, handleReject, sendCommitIndex } from "./replication.ts";
+import { bootstrap, changeMembership, propose, readIndex, resign, serverUnreachable, handleStall, transferLeadership } from "./requests.ts";
 import { becomeFollower } from "./roles.ts";
-import { chunkWritten, installed, installFailed } from "./snapshot-receiver.ts";
+import { chunkWritten, handleSnapshotInstalled, installFailed } from "./snapshot-receiver.ts";
 import { handleSnapshotAck, snapshotMissing } from "./snapshot-sender.ts";
 import { CoreState } from "./state.ts";
 import { mayRaiseTerm, raisesTerm } from "./terms.ts";
 import { checkTransfer } from "./transfer.ts";
 import type { Configuration, Entry, Role, SnapshotMeta } from "./types.ts";
 
-/** What a core can be asked about a peer, on the leader. */
+/** The leader's view of a peer's replication progress. */
 export interface PeerView {
   readonly id: NodeId;
   readonly matchIndex: Index;
@@ -30,17 +30,18 @@ export interface PeerView {
 }
 
 /**
- * The Raft rules of one server, without any I/O: events in, effects out (raft paper, figure 2, and the thesis where the parts say so).
- * The same events give the same effects. Whoever drives it performs the effects in order and reports back.
+ * The Raft state machine of one server (Raft paper, figure 2, with extensions from Ongaro's
+ * thesis). It is deterministic and performs no I/O: the driver passes in events, performs the
+ * returned effects in order, and reports their results.
  */
 export class RaftCore {
   readonly #state: CoreState;
-  #told: { role: Role; term: Term; leader: NodeId | undefined; commit: Index; configuration: Configuration | undefined };
+  #reported: { role: Role; term: Term; leader: NodeId | undefined; commit: Index; configuration: Configuration | undefined };
 
   constructor(options: RaftCoreOptions) {
     const state = new CoreState(options);
     this.#state = state;
-    this.#told = { role: state.role, term: state.term, leader: undefined, commit: asIndex(0), configuration: undefined };
+    this.#reported = { role: state.role, term: state.term, leader: undefined, commit: asIndex(0), configuration: undefined };
   }
 
   get role(): Role {
@@ -64,7 +65,7 @@ export class RaftCore {
   get lastTerm(): Term {
     return this.#state.log.lastTerm;
   }
-  /** Up to here the log is on this server's disk. */
+  /** Highest log index persisted on this server. */
   get stableIndex(): Index {
     return this.#state.out.stable;
   }
@@ -86,14 +87,14 @@ export class RaftCore {
   get snapshotTerm(): Term {
     return this.#state.snapshot?.meta.term ?? asTerm(0);
   }
-  /** On the leader the index of its term's first entry. */
+  /** Index of the first entry of the current term. Defined only on the leader. */
   get termStart(): Index | undefined {
     return this.#state.lead?.termStart;
   }
   get peers(): readonly PeerView[] {
     return (this.#state.lead?.list ?? []).map((peer) => ({ id: peer.id, matchIndex: peer.match, state: peer.state }));
   }
-  /** Index of the snapshots that peers are receiving now. */
+  /** Indexes of the snapshots currently being sent to peers. */
   get sendingSnapshots(): readonly Index[] {
     return (this.#state.lead?.list ?? []).flatMap((peer) => (peer.sending === undefined ? [] : [peer.sending.meta.index]));
   }
@@ -102,14 +103,18 @@ export class RaftCore {
     return this.#state.log.entryAt(index);
   }
 
-  /** `undefined` when the entry there is not in the log or not committed. */
+  /**
+   * Returns the metadata for a snapshot at `index`, or `undefined` if that entry is uncommitted or
+   * not in the log.
+   */
   snapshotMetaAt(index: Index): SnapshotMeta | undefined {
     return snapshotMetaAt(this.#state, index);
   }
 
   /**
-   * For so many ticks from the last one on nothing is due, as things are, at least 1. Who hears a leader is not woken between its words for the sake of
-   * an election that they put off: only as often as votes are withheld. Who leads alone need not hear itself, only keep its lease.
+   * Number of ticks until the next timer is due, at least 1. A follower wakes at most once per
+   * vote-withholding period rather than on every tick. A leader without peers sends no heartbeats
+   * and wakes only to renew its lease.
    */
   get quietTicks(): number {
     const { timing, lead } = this.#state;
@@ -117,12 +122,15 @@ export class RaftCore {
     return Math.max(1, lead.list.length === 0 ? timing.leaseTicks >> 1 : timing.heartbeatTicks - lead.heartbeatElapsed);
   }
 
-  /** `sinceTick`: whole ticks by the clock since the last `tick`, rounded up. Thesis §6.4.1. */
+  /**
+   * Returns whether the leader lease is valid (thesis §6.4.1). `sinceTick` is the real time since
+   * the last `tick`, in ticks, rounded up.
+   */
   holdsLease(sinceTick: number): boolean {
     return holdsLease(this.#state, sinceTick);
   }
 
-  /** Takes one event to its end. */
+  /** Processes one event and returns the resulting effects. */
   step(event: RaftEvent): readonly Effect[] {
     const state = this.#state;
     if (state.halted) return [];
@@ -158,7 +166,7 @@ export class RaftCore {
         serverUnreachable(state, event.id);
         break;
       case "stalled":
-        stalled(state, event.what);
+        handleStall(state, event.what);
         break;
       case "resign":
         resign(state);
@@ -170,7 +178,7 @@ export class RaftCore {
         chunkWritten(state, event.index, event.offset);
         break;
       case "installed":
-        installed(state, event.meta, event.sizeBytes);
+        handleSnapshotInstalled(state, event.meta, event.sizeBytes);
         break;
       case "install-failed":
         installFailed(state, event.index);
@@ -220,23 +228,23 @@ export class RaftCore {
       case "append-reject":
       case "heartbeat-ok":
       case "snapshot-ack":
-        return this.#answer(from, message);
+        return this.#handleResponse(from, message);
       default:
         unreachable(message);
     }
   }
 
-  #answer(from: NodeId, message: AppendOk | AppendReject | HeartbeatOk | SnapshotAck): void {
+  #handleResponse(from: NodeId, message: AppendOk | AppendReject | HeartbeatOk | SnapshotAck): void {
     const state = this.#state;
     const { lead } = state;
     const peer = lead?.peers.get(from);
     if (lead === undefined || peer === undefined || message.term !== state.term) return;
-    peer.heard = true;
+    peer.responded = true;
     peer.contactTick = state.ticks;
     switch (message.kind) {
       case "append-ok":
         handleAppendOk(state, lead, peer, message);
-        this.#advanced(lead, peer);
+        this.#onMatchAdvanced(lead, peer);
         break;
       case "append-reject":
         handleReject(state, lead, peer, message);
@@ -251,11 +259,11 @@ export class RaftCore {
     }
   }
 
-  #advanced(lead: Leadership, peer: Progress): void {
+  #onMatchAdvanced(lead: Leadership, peer: Progress): void {
     const state = this.#state;
     advanceCommit(state, lead);
     if (state.lead !== lead) return;
-    tellCommitTo(state, peer);
+    sendCommitIndex(state, peer);
     checkTransfer(state, lead);
   }
 
@@ -266,24 +274,24 @@ export class RaftCore {
     if (advanced && state.lead !== undefined) advanceCommit(state, state.lead);
   }
 
-  /** Says what has changed in this step, and what is to be written. */
+  /** Emits effects for the state changes and writes of this step. */
   #finish(): readonly Effect[] {
     const state = this.#state;
-    const told = this.#told;
-    checkInvariants(state, told);
+    const reported = this.#reported;
+    checkInvariants(state, reported);
     const configuration = state.configs.current;
-    if (configuration !== told.configuration) {
-      told.configuration = configuration;
+    if (configuration !== reported.configuration) {
+      reported.configuration = configuration;
       state.out.push({ kind: "configuration", configuration, index: state.configs.currentIndex });
     }
-    if (state.role !== told.role || state.term !== told.term || state.leader !== told.leader) {
-      told.role = state.role;
-      told.term = state.term;
-      told.leader = state.leader;
+    if (state.role !== reported.role || state.term !== reported.term || state.leader !== reported.leader) {
+      reported.role = state.role;
+      reported.term = state.term;
+      reported.leader = state.leader;
       state.out.push({ kind: "role", role: state.role, term: state.term, leader: state.leader });
     }
-    if (state.commit > told.commit) {
-      told.commit = state.commit;
+    if (state.commit > reported.commit) {
+      reported.commit = state.commit;
       state.out.push({ kind: "apply", upTo: state.commit });
     }
     return state.out.take(state.log.lastIndex);

@@ -7,71 +7,71 @@ import type { Configuration, Entry, SnapshotMeta } from "./types.ts";
 type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * Takes what came off the wire for a raft message, or throws `BadRequestError` naming the field at fault.
- * The result is the same object, checked to the last field; unknown fields are let be.
+ * Validates a received Raft message and returns the same object. Throws `BadRequestError` naming
+ * the invalid field. Unknown fields are ignored.
  */
 export function decodeRaftMessage(raw: unknown): RaftMessage {
-  const message = fields(raw, "message");
-  whole(message, "term");
+  const message = expectObject(raw, "message");
+  expectUint(message, "term");
   switch (message["kind"]) {
     case "append":
       checkAppend(message);
       break;
     case "append-ok":
-      whole(message, "match");
+      expectUint(message, "match");
       break;
     case "append-reject":
-      whole(message, "prevIndex");
-      whole(message, "conflictIndex");
-      whole(message, "conflictTerm");
+      expectUint(message, "prevIndex");
+      expectUint(message, "conflictIndex");
+      expectUint(message, "conflictTerm");
       break;
     case "heartbeat":
-      whole(message, "commit");
-      whole(message, "sent");
-      whole(message, "read");
+      expectUint(message, "commit");
+      expectUint(message, "sent");
+      expectUint(message, "read");
       break;
     case "heartbeat-ok":
-      whole(message, "sent");
-      whole(message, "read");
+      expectUint(message, "sent");
+      expectUint(message, "read");
       break;
     case "commit":
-      whole(message, "commit");
+      expectUint(message, "commit");
       break;
     case "vote-request":
-      flag(message, "pre");
-      flag(message, "force");
-      whole(message, "lastIndex");
-      whole(message, "lastTerm");
+      expectBoolean(message, "pre");
+      expectBoolean(message, "force");
+      expectUint(message, "lastIndex");
+      expectUint(message, "lastTerm");
       break;
     case "vote-response":
-      flag(message, "pre");
-      flag(message, "granted");
+      expectBoolean(message, "pre");
+      expectBoolean(message, "granted");
       break;
     case "snapshot":
       checkChunk(message);
       break;
     case "snapshot-ack":
-      whole(message, "index");
-      whole(message, "offset");
-      flag(message, "failed");
+      expectUint(message, "index");
+      expectUint(message, "offset");
+      expectBoolean(message, "failed");
       break;
     case "timeout-now":
-      whole(message, "sent");
+      expectUint(message, "sent");
       break;
     default:
-      throw new BadRequestError("Cannot take raft message: unknown kind");
+      throw new BadRequestError("Invalid raft message: unknown kind");
   }
   return raw as RaftMessage;
 }
 
-/** Checks one stored or received entry. */
+/** Validates a stored or received log entry. */
 export function decodeEntry(raw: unknown): Entry {
-  const entry = fields(raw, "entry");
-  whole(entry, "term");
-  whole(entry, "index");
+  const entry = expectObject(raw, "entry");
+  expectUint(entry, "term");
+  expectUint(entry, "index");
   switch (entry["kind"]) {
     case "command":
-      if (!(entry["data"] instanceof Uint8Array)) bad("data");
+      if (!(entry["data"] instanceof Uint8Array)) throwInvalid("data");
       break;
     case "config":
       decodeConfiguration(entry["configuration"]);
@@ -79,82 +79,82 @@ export function decodeEntry(raw: unknown): Entry {
     case "noop":
       break;
     default:
-      bad("entry kind");
+      throwInvalid("entry kind");
   }
   return raw as Entry;
 }
 
-/** Checks a configuration: ids once each, suffrage known, no more servers than `MAX_SERVERS`. */
+/** Validates a configuration: unique IDs, known suffrage and at most `MAX_SERVERS` servers. */
 export function decodeConfiguration(raw: unknown): Configuration {
-  const servers = fields(raw, "configuration")["servers"];
-  if (!Array.isArray(servers) || servers.length > MAX_SERVERS) return bad("servers");
+  const servers = expectObject(raw, "configuration")["servers"];
+  if (!Array.isArray(servers) || servers.length > MAX_SERVERS) return throwInvalid("servers");
   const seen = new Set<unknown>();
   for (const server of servers) {
-    const entry = fields(server, "server");
-    text(entry, "id");
-    text(entry, "address");
-    text(entry, "name");
-    if (entry["id"] === "" || seen.has(entry["id"])) bad("id");
+    const entry = expectObject(server, "server");
+    expectString(entry, "id");
+    expectString(entry, "address");
+    expectString(entry, "name");
+    if (entry["id"] === "" || seen.has(entry["id"])) throwInvalid("id");
     seen.add(entry["id"]);
-    if (entry["suffrage"] !== "voter" && entry["suffrage"] !== "learner") bad("suffrage");
+    if (entry["suffrage"] !== "voter" && entry["suffrage"] !== "learner") throwInvalid("suffrage");
   }
   return raw as Configuration;
 }
 
-/** Checks what a snapshot says of itself. */
+/** Validates snapshot metadata. */
 export function decodeSnapshotMeta(raw: unknown): SnapshotMeta {
-  const meta = fields(raw, "meta");
-  whole(meta, "index");
-  whole(meta, "term");
-  whole(meta, "configurationIndex");
+  const meta = expectObject(raw, "meta");
+  expectUint(meta, "index");
+  expectUint(meta, "term");
+  expectUint(meta, "configurationIndex");
   decodeConfiguration(meta["configuration"]);
   return raw as SnapshotMeta;
 }
 
 function checkAppend(message: Fields): void {
-  const prevIndex = whole(message, "prevIndex");
-  let term = whole(message, "prevTerm");
-  whole(message, "commit");
+  const prevIndex = expectUint(message, "prevIndex");
+  let term = expectUint(message, "prevTerm");
+  expectUint(message, "commit");
   const entries = message["entries"];
-  if (!Array.isArray(entries) || entries.length > MAX_DECODED_ENTRIES) return bad("entries");
-  const own = whole(message, "term");
+  if (!Array.isArray(entries) || entries.length > MAX_DECODED_ENTRIES) return throwInvalid("entries");
+  const own = expectUint(message, "term");
   for (let at = 0; at < entries.length; at++) {
     const entry = decodeEntry(entries[at]);
-    if (entry.index !== prevIndex + 1 + at) bad("index");
-    if (entry.term < term || entry.term > own) bad("term");
+    if (entry.index !== prevIndex + 1 + at) throwInvalid("index");
+    if (entry.term < term || entry.term > own) throwInvalid("term");
     term = entry.term;
   }
 }
 
 function checkChunk(message: Fields): void {
   decodeSnapshotMeta(message["meta"]);
-  const size = whole(message, "sizeBytes");
-  const offset = whole(message, "offset");
+  const size = expectUint(message, "sizeBytes");
+  const offset = expectUint(message, "offset");
   const data = message["data"];
-  if (!(data instanceof Uint8Array) || data.length > MAX_DECODED_CHUNK_BYTES) return bad("data");
-  if (offset + data.length > size) bad("offset");
+  if (!(data instanceof Uint8Array) || data.length > MAX_DECODED_CHUNK_BYTES) return throwInvalid("data");
+  if (offset + data.length > size) throwInvalid("offset");
 }
 
-function fields(raw: unknown, what: string): Fields {
-  if (typeof raw !== "object" || raw === null) bad(what);
+function expectObject(raw: unknown, what: string): Fields {
+  if (typeof raw !== "object" || raw === null) throwInvalid(what);
   return raw as Fields;
 }
 
-function whole(from: Fields, name: string): number {
+function expectUint(from: Fields, name: string): number {
   const value = from[name];
-  if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0) bad(name);
+  if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0) throwInvalid(name);
   return value as number;
 }
 
-function flag(from: Fields, name: string): void {
-  if (typeof from[name] !== "boolean") bad(name);
+function expectBoolean(from: Fields, name: string): void {
+  if (typeof from[name] !== "boolean") throwInvalid(name);
 }
 
-function text(from: Fields, name: string): void {
+function expectString(from: Fields, name: string): void {
   const value = from[name];
-  if (typeof value !== "string" || value.length > 1024) bad(name);
+  if (typeof value !== "string" || value.length > 1024) throwInvalid(name);
 }
 
-function bad(name: string): never {
-  throw new BadRequestError(`Cannot take raft message: bad ${name}`);
+function throwInvalid(name: string): never {
+  throw new BadRequestError(`Invalid raft message: bad ${name}`);
 }

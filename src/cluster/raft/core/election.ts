@@ -6,33 +6,39 @@ import { becomeFollower } from "./roles.ts";
 import type { CoreState } from "./state.ts";
 import { Votes } from "./votes.ts";
 
-/** So many ticks go by until a server that does not lead may ask for votes. */
+/** Returns the number of ticks until a non-leader may start an election. */
 export function ticksToElection(state: CoreState): number {
   if (!state.mayCampaign) return Number.POSITIVE_INFINITY;
   if (state.soleVoter) return 1;
-  const patience = state.electionTimeout - state.electionElapsed;
-  return state.role === "follower" && state.brokenAfter !== undefined ? Math.min(patience, state.brokenAfter - state.silence) : patience;
+  const remaining = state.electionTimeout - state.electionElapsed;
+  return state.role === "follower" && state.disconnectTimeout !== undefined ? Math.min(remaining, state.disconnectTimeout - state.ticksSinceLeaderContact) : remaining;
 }
 
-/** Ticks of a server that does not lead. */
+/** Advances the election timer of a non-leader. */
 export function tickElection(state: CoreState, counted: number): void {
-  state.silence += counted;
+  state.ticksSinceLeaderContact += counted;
   state.electionElapsed += counted;
   if (!state.mayCampaign) return;
   if (state.soleVoter) {
     if (state.role !== "candidate" && !state.withholding) campaign(state, false);
   } else if (state.electionElapsed >= state.electionTimeout) preCampaign(state);
-  else if (state.role === "follower" && state.brokenAfter !== undefined && state.silence >= state.brokenAfter) preCampaign(state);
+  else if (state.role === "follower" && state.disconnectTimeout !== undefined && state.ticksSinceLeaderContact >= state.disconnectTimeout) preCampaign(state);
 }
 
-/** A connection broke. Whoever followed that leader need not wait for a whole timeout, only for as long as votes are withheld. */
+/**
+ * Shortens the election timeout after the connection to the leader breaks. The follower then waits
+ * only until the vote-withholding period ends.
+ */
 export function leaderUnreachable(state: CoreState, id: NodeId): void {
-  if (state.role !== "follower" || state.leader !== id || state.brokenAfter !== undefined) return;
+  if (state.role !== "follower" || state.leader !== id || state.disconnectTimeout !== undefined) return;
   const spread = Math.ceil(state.timing.withholdTicks / 2);
-  state.brokenAfter = Math.max(state.silence, state.timing.withholdTicks) + 1 + state.random(spread);
+  state.disconnectTimeout = Math.max(state.ticksSinceLeaderContact, state.timing.withholdTicks) + 1 + state.random(spread);
 }
 
-/** Thesis §9.6: asks whether an election could be won before it disturbs anybody with a new term. */
+/**
+ * Starts a pre-vote, which checks that an election could be won before incrementing the term
+ * (thesis §9.6).
+ */
 function preCampaign(state: CoreState): void {
   beginRound(state, "pre-candidate");
   state.votes = new Votes(undefined);
@@ -40,22 +46,28 @@ function preCampaign(state: CoreState): void {
   requestVotes(state, { pre: true, force: false });
 }
 
-/** Raft paper §5.2. The vote for oneself counts once it is synced; asking the others need not wait for that. */
+/**
+ * Starts an election (Raft paper §5.2). Vote requests are sent immediately, but the server's own
+ * vote counts only once it is persisted.
+ */
 export function campaign(state: CoreState, force: boolean): void {
   beginRound(state, "candidate");
   state.term = asTerm(state.term + 1);
   state.votedFor = state.id;
-  state.heardSent = -1;
+  state.lastHeartbeatSent = -1;
   state.out.writeHardState(state.hardState);
   state.votes = new Votes(state.out.sequence);
   requestVotes(state, { pre: false, force });
 }
 
-/** A round lasts shorter than a follower's patience: nobody hears a leader meanwhile, so nothing is disturbed. */
+/**
+ * Starts an election round. Its timeout is shorter than a follower's, since there is no leader to
+ * disrupt.
+ */
 function beginRound(state: CoreState, role: "pre-candidate" | "candidate"): void {
   state.role = role;
   state.leader = undefined;
-  state.brokenAfter = undefined;
+  state.disconnectTimeout = undefined;
   state.electionElapsed = 0;
   state.electionTimeout = state.timing.withholdTicks + state.random(state.timing.withholdTicks);
 }
@@ -69,7 +81,10 @@ function requestVotes(state: CoreState, { pre, force }: { readonly pre: boolean;
   }
 }
 
-/** Whether a higher term in this request may be taken over at all: not while some leader's lease may run. Thesis §4.2.3. */
+/**
+ * Returns whether to ignore a vote request and its term because a leader lease may still be valid
+ * (thesis §4.2.3).
+ */
 export function ignoresElection(state: CoreState, request: VoteRequest): boolean {
   return !request.pre && !request.force && state.withholding;
 }
@@ -101,7 +116,7 @@ export function handleVoteResponse(state: CoreState, from: NodeId, response: Vot
   countVotes(state);
 }
 
-/** The vote for oneself is on disk. */
+/** Counts the server's own vote once it has been persisted. */
 export function ownVotePersisted(state: CoreState, sequence: number): void {
   const own = state.votes?.ownSequence;
   if (state.role !== "candidate" || own === undefined || own > sequence) return;
@@ -115,7 +130,7 @@ function countVotes(state: CoreState): void {
     if (state.role === "pre-candidate") campaign(state, false);
     else becomeLeader(state);
   } else if (outcome === "lost") {
-    // Tries again after a round's time, not at once.
+    // Keep the round's timer so that the retry is not immediate.
     const { electionElapsed, electionTimeout } = state;
     becomeFollower(state, state.term, undefined);
     state.electionElapsed = electionElapsed;
@@ -123,8 +138,11 @@ function countVotes(state: CoreState): void {
   }
 }
 
-/** Thesis §3.10. Void when a later heartbeat has been heard, since the leader may hold its lease again, or none at all. */
+/**
+ * Handles a leadership transfer (thesis §3.10). Ignores the message if no heartbeat has been
+ * received, or if a later one has, since the leader may have regained its lease.
+ */
 export function handleTimeoutNow(state: CoreState, from: NodeId, message: TimeoutNow): void {
   if (message.term !== state.term || state.role !== "follower" || state.leader !== from || !state.isVoter) return;
-  if (state.heardSent >= 0 && message.sent >= state.heardSent) campaign(state, true);
+  if (state.lastHeartbeatSent >= 0 && message.sent >= state.lastHeartbeatSent) campaign(state, true);
 }

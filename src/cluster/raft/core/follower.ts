@@ -1,18 +1,22 @@
 import { assert } from "../../../lib/util/assert.ts";
 import { asIndex, asTerm, type Index, type NodeId } from "../../../lib/util/ids.ts";
 import type { Append, CommitNotice, Heartbeat, SnapshotChunk } from "./messages.ts";
-import { hearLeader } from "./roles.ts";
+import { acceptLeader } from "./roles.ts";
 import { handleChunk } from "./snapshot-receiver.ts";
 import type { CoreState } from "./state.ts";
 import type { Entry } from "./types.ts";
 
-/** Raft paper, figure 2, AppendEntries. The answer waits for the disk. */
+/**
+ * Handles AppendEntries (Raft paper, figure 2). The response is sent after the entries are
+ * persisted.
+ */
 export function handleAppend(state: CoreState, from: NodeId, message: Append): void {
-  if (!hearLeader(state, from, message.term)) return;
+  if (!acceptLeader(state, from, message.term)) return;
   const { log } = state;
   const last = asIndex(message.prevIndex + message.entries.length);
   if (message.prevIndex < state.commit && log.termAt(message.prevIndex) === undefined) {
-    // From before what is kept here: committed, so the same. What lies beyond will be sent from there.
+    // The preceding entry is compacted, so it is committed and matches. The leader resumes from our
+    // commit index.
     state.out.sendPersisted(from, { kind: "append-ok", term: state.term, match: state.commit });
     return;
   }
@@ -25,7 +29,9 @@ export function handleAppend(state: CoreState, from: NodeId, message: Append): v
   state.out.sendPersisted(from, { kind: "append-ok", term: state.term, match: last });
 }
 
-/** Keeps what agrees; from the first entry that does not, the leader's word replaces ours. */
+/**
+ * Appends the entries, skipping those already present and truncating the log at the first conflict.
+ */
 function store(state: CoreState, entries: readonly Entry[]): void {
   const { log } = state;
   let fresh = 0;
@@ -44,7 +50,10 @@ function store(state: CoreState, entries: readonly Entry[]): void {
   state.out.writeEntries(added);
 }
 
-/** Says where the logs part, so that the leader need not try each index. Raft paper §5.3. */
+/**
+ * Rejects an append with a conflict hint so that the leader can skip back a whole term (Raft paper
+ * §5.3).
+ */
 function reject(state: CoreState, from: NodeId, prevIndex: Index): void {
   const { log } = state;
   const conflictTerm = log.termAt(prevIndex);
@@ -63,16 +72,16 @@ function commitUpTo(state: CoreState, index: number): void {
 }
 
 export function handleHeartbeat(state: CoreState, from: NodeId, message: Heartbeat): void {
-  if (!hearLeader(state, from, message.term)) return;
-  if (message.sent > state.heardSent) state.heardSent = message.sent;
+  if (!acceptLeader(state, from, message.term)) return;
+  if (message.sent > state.lastHeartbeatSent) state.lastHeartbeatSent = message.sent;
   commitUpTo(state, message.commit);
   state.out.send(from, { kind: "heartbeat-ok", term: state.term, sent: message.sent, read: message.read });
 }
 
 export function handleCommit(state: CoreState, from: NodeId, message: CommitNotice): void {
-  if (hearLeader(state, from, message.term)) commitUpTo(state, message.commit);
+  if (acceptLeader(state, from, message.term)) commitUpTo(state, message.commit);
 }
 
 export function handleSnapshot(state: CoreState, from: NodeId, message: SnapshotChunk): void {
-  if (hearLeader(state, from, message.term)) handleChunk(state, from, message);
+  if (acceptLeader(state, from, message.term)) handleChunk(state, from, message);
 }

@@ -3,9 +3,9 @@ export { decodeConfiguration, decodeEntry, decodeRaftMessage, decodeSnapshotMeta
 export type * from "./effects.ts";
 export type * from "./events.ts";
 export { entryBytes } from "./log.ts";
-export { configurationFault, configurationOf, findServer, isVoter } from "./membership.ts";
+export { validateRaftConfiguration, buildRaftConfiguration, findServer, isVoter } from "./membership.ts";
 export type * from "./messages.ts";
 export { DEFAULT_TIMING, type RaftCoreOptions, type RaftTiming } from "./options.ts";
 export { majority } from "./quorum.ts";
-export { fittingEntries } from "./state.ts";
+export { entriesConsistentWithSnapshot } from "./state.ts";
 export type * from "./types.ts";

@@ -8,16 +8,16 @@ import { Progress } from "./progress.ts";
 import { quorumValue } from "./quorum.ts";
 import { ReadQueue } from "./read-queue.ts";
 
-/** A hand-over under way. Thesis §3.10. */
+/** A leadership transfer in progress (thesis §3.10). */
 export interface Transfer {
   readonly to: NodeId;
   readonly startedAt: number;
-  /** Whether `timeout-now` has gone out. */
-  asked: boolean;
+  /** Whether `timeout-now` has been sent. */
+  timeoutNowSent: boolean;
 }
 
-/** What a leader looks at in the state it leads from (`CoreState`, which knows its leadership in turn). */
-interface LedState {
+/** The subset of `CoreState` that `Leadership` reads. Avoids a circular dependency. */
+interface LeaderStateView {
   readonly id: NodeId;
   readonly timing: RaftTiming;
   readonly log: EntryLog;
@@ -29,23 +29,32 @@ interface LedState {
   readonly isVoter: boolean;
 }
 
-/** What a server knows only while it leads; gone with the office. */
+/** Volatile leader state, discarded on stepping down. */
 export class Leadership {
   readonly peers = new Map<NodeId, Progress>();
-  /** The same, for loops that make no iterator. */
+  /** The peers as an array, for iteration without allocating. */
   list: readonly Progress[] = [];
-  /** The index of the term's no-op: nothing before it is committed by counting. Raft paper §5.4.2. */
+  /**
+   * Index of this term's no-op entry. Earlier entries are never committed by counting replicas
+   * (Raft paper §5.4.2).
+   */
   readonly termStart: Index;
   readonly reads = new ReadQueue();
   transfer: Transfer | undefined;
-  /** A `timeout-now` that may still be on its way voids the lease until its receiver has answered a later heartbeat. */
+  /**
+   * Invalidates the lease while a `timeout-now` may be in flight, until its target acknowledges a
+   * later heartbeat.
+   */
   leaseBlock: { readonly to: NodeId; readonly sent: number } | undefined;
   heartbeatElapsed = 0;
-  /** The end of the log one election timeout ago: a learner that has it may vote. Thesis §4.2.1. */
+  /**
+   * The last log index one election timeout ago. A learner that has reached it may be promoted
+   * (thesis §4.2.1).
+   */
   caughtUpAt: Index = asIndex(0);
   lastIndexMark: Index = asIndex(0);
   markElapsed = 0;
-  /** The append sent last, and where the log ended then: what one peer is sent another often needs too. */
+  /** The last append message and the last log index at that time, cached for reuse across peers. */
   shared: Append | undefined;
   sharedEnd = 0;
   readonly #scratch: number[] = [];
@@ -54,8 +63,11 @@ export class Leadership {
     this.termStart = termStart;
   }
 
-  /** Follows the configuration in force. Who was removed stays until the removal is committed. Thesis §4.2.2. */
-  syncPeers(state: LedState): void {
+  /**
+   * Updates the peer set from the current configuration. Removed peers stay until their removal is
+   * committed (thesis §4.2.2).
+   */
+  syncPeers(state: LeaderStateView): void {
     const { servers } = state.configs.current;
     for (const server of servers) {
       if (server.id === state.id) continue;
@@ -75,18 +87,21 @@ export class Leadership {
     this.list = [...this.peers.values()];
   }
 
-  /** Forgets who was removed, once that is committed and it knows, or cannot be told. */
-  dropLeft(state: LedState): void {
+  /** Drops peers whose removal is committed, once they have been notified or are unreachable. */
+  dropRemovedPeers(state: LeaderStateView): void {
     for (const peer of this.list) {
       if (peer.leavingAt === undefined || peer.leavingAt > state.commit) continue;
       const silent = state.ticks - peer.contactTick >= state.timing.electionTicks;
-      if (silent || peer.commitTold >= peer.leavingAt) this.peers.delete(peer.id);
+      if (silent || peer.sentCommit >= peer.leavingAt) this.peers.delete(peer.id);
     }
     if (this.list.length > this.peers.size) this.list = [...this.peers.values()];
   }
 
-  /** What is on the disks of a majority. The leader's own counts once it is synced. Thesis §10.2.1. */
-  matchedByQuorum(state: LedState): number {
+  /**
+   * Returns the highest index persisted by a quorum. The leader counts only its own synced entries
+   * (thesis §10.2.1).
+   */
+  matchedByQuorum(state: LeaderStateView): number {
     const scratch = this.#scratch;
     let count = 0;
     if (state.isVoter) scratch[count++] = state.out.stable;
@@ -94,8 +109,11 @@ export class Leadership {
     return quorumValue(scratch, count);
   }
 
-  /** A time (in ticks by the clock) at which a majority took this server for the leader; `state.time` when it alone is the majority. */
-  confirmedByQuorum(state: LedState): number {
+  /**
+   * Returns the send time, in real ticks, of the latest heartbeat acknowledged by a quorum. A sole
+   * voter returns the current time.
+   */
+  confirmedByQuorum(state: LeaderStateView): number {
     const scratch = this.#scratch;
     let count = 0;
     if (state.isVoter) scratch[count++] = state.time;
@@ -103,8 +121,8 @@ export class Leadership {
     return quorumValue(scratch, count);
   }
 
-  /** The newest batch of reads for which a majority has confirmed this leader. Thesis §6.4. */
-  readsConfirmed(state: LedState): number {
+  /** Returns the latest read batch for which a quorum has confirmed leadership (thesis §6.4). */
+  readsConfirmed(state: LeaderStateView): number {
     const scratch = this.#scratch;
     let count = 0;
     if (state.isVoter) scratch[count++] = Number.MAX_SAFE_INTEGER;
@@ -112,8 +130,8 @@ export class Leadership {
     return quorumValue(scratch, count);
   }
 
-  /** The counted tick since which a majority has been silent at the longest. Thesis §6.2. */
-  contactOfQuorum(state: LedState): number {
+  /** Returns the latest counted tick by which a quorum had responded (thesis §6.2). */
+  lastQuorumContact(state: LeaderStateView): number {
     const scratch = this.#scratch;
     let count = 0;
     if (state.isVoter) scratch[count++] = state.ticks;

@@ -1,22 +1,31 @@
-/** Entries in one append message: a message stays a small part of a heartbeat's time. */
+/** Maximum entries per append, so that sending one takes much less than a heartbeat interval. */
 export const MAX_APPEND_ENTRIES = 1024;
-/** Bytes of entries in one append message (one entry may be larger: values go up to 512 KiB, transactions further). */
+/**
+ * Maximum entry bytes per append. A single entry may exceed it: values reach 512 KiB and
+ * transactions more.
+ */
 export const MAX_APPEND_BYTES = 512 * 1024;
-/** Append messages to one peer that wait for their answer. */
+/** Maximum unacknowledged append messages per peer. */
 export const MAX_INFLIGHT_MESSAGES = 64;
-/** Bytes of entries on their way to one peer: what a slow peer may cost the leader in buffers. */
+/** Maximum unacknowledged entry bytes per peer. Bounds the leader's buffering for a slow peer. */
 export const MAX_INFLIGHT_BYTES = 8 * 1024 * 1024;
-/** What an entry costs besides its data, in memory and on the wire, roughly. */
+/** Approximate per-entry overhead in memory and on the wire. */
 export const ENTRY_OVERHEAD_BYTES = 48;
-/** One chunk of a snapshot: small beside a heartbeat's time on a slow line, large beside the cost of a message. */
+/**
+ * Snapshot chunk size. Small enough not to delay heartbeats on a slow link, and large enough to
+ * amortize message overhead.
+ */
 export const SNAPSHOT_CHUNK_BYTES = 256 * 1024;
-/** Bytes of a snapshot on their way to one peer. */
+/** Maximum unacknowledged snapshot bytes per peer. */
 export const SNAPSHOT_WINDOW_BYTES = 1024 * 1024;
-/** While a peer receives a snapshot the log behind it is kept, so that it need not start again: up to so many bytes of log. */
+/**
+ * Maximum log size retained during a snapshot transfer so that the peer does not need another
+ * snapshot afterward.
+ */
 export const MAX_HELD_LOG_BYTES = 256 * 1024 * 1024;
 
-/** What a message from outside may carry at most; beyond, it is refused unread. */
+/** Received messages that exceed these limits are rejected. */
 export const MAX_DECODED_ENTRIES = 65_536;
 export const MAX_DECODED_CHUNK_BYTES = 4 * 1024 * 1024;
-/** Servers in a configuration. Consensus among more makes no sense; learners included. */
+/** Maximum servers in a configuration, including learners. */
 export const MAX_SERVERS = 64;

@@ -3,15 +3,18 @@ import { asIndex, asTerm, type Index, type Term } from "../../../lib/util/ids.ts
 import { ENTRY_OVERHEAD_BYTES } from "./limits.ts";
 import type { Entry } from "./types.ts";
 
-/** What an entry counts against byte limits. */
+/** Returns an entry's size for the purpose of byte limits. */
 export function entryBytes(entry: Entry): number {
   return entry.kind === "command" ? ENTRY_OVERHEAD_BYTES + entry.data.length : ENTRY_OVERHEAD_BYTES;
 }
 
-/** The log since the last compaction, in memory. Entries follow each other without a gap; terms never fall. */
+/** The in-memory log since the last compaction. Indexes are contiguous and terms never decrease. */
 export class EntryLog {
   #entries: Entry[];
-  /** The entry before the first one kept; its term is unknown after a start with a tail behind a snapshot. */
+  /**
+   * The entry just before the first retained one. Its term is unknown after restarting with entries
+   * that precede the snapshot.
+   */
   #baseIndex: number;
   #baseTerm: Term | undefined;
   #bytes = 0;
@@ -24,7 +27,7 @@ export class EntryLog {
     for (const entry of this.#entries) this.#bytes += entryBytes(entry);
   }
 
-  /** One beyond the last entry when there are none. */
+  /** Index of the first entry, or `lastIndex + 1` if the log is empty. */
   get firstIndex(): Index {
     return asIndex(this.#baseIndex + 1);
   }
@@ -39,12 +42,12 @@ export class EntryLog {
     return term;
   }
 
-  /** Memory and disk that the entries take, roughly. */
+  /** Approximate size of the entries in memory and on disk. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** `undefined`: not in the log, or no longer. */
+  /** Returns the term at `index`, or `undefined` if it is compacted or beyond the log. */
   termAt(index: number): Term | undefined {
     return index === this.#baseIndex ? this.#baseTerm : this.#entries[index - this.#baseIndex - 1]?.term;
   }
@@ -53,12 +56,15 @@ export class EntryLog {
     return this.#entries[index - this.#baseIndex - 1];
   }
 
-  /** Raft paper §5.4.1: whether a log that ends so is at least as far as this one. */
+  /**
+   * Returns whether a log with this last index and term is at least as up-to-date as this one (Raft
+   * paper §5.4.1).
+   */
   isUpToDate(lastIndex: Index, lastTerm: Term): boolean {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.lastIndex);
   }
 
-  /** Entries from `from` on, as many as fit; at least one when there is one. */
+  /** Returns entries starting at `from` within the limits, but at least one if any exists. */
   slice(from: number, maxEntries: number, maxBytes: number): readonly Entry[] {
     const start = from - this.#baseIndex - 1;
     const limit = Math.min(this.#entries.length, start + maxEntries);
@@ -80,13 +86,13 @@ export class EntryLog {
     }
   }
 
-  /** Removes this entry and all behind it. */
+  /** Removes the entry at `index` and all later ones. */
   truncateFrom(index: number): void {
     assert(index > this.#baseIndex, "what was compacted is never truncated");
     for (const entry of this.#entries.splice(index - this.#baseIndex - 1)) this.#bytes -= entryBytes(entry);
   }
 
-  /** Forgets entries up to and including this one; remembers its term. */
+  /** Discards entries up to and including `upTo`, retaining its term. */
   compact(upTo: Index): void {
     const term = this.termAt(upTo);
     assert(term !== undefined && upTo <= this.lastIndex, "only what is in the log is compacted");
@@ -95,7 +101,7 @@ export class EntryLog {
     this.#baseTerm = term;
   }
 
-  /** Empties the log: it goes on behind a snapshot. */
+  /** Clears the log and restarts it after a snapshot. */
   reset(index: Index, term: Term): void {
     this.#entries = [];
     this.#bytes = 0;
@@ -103,7 +109,7 @@ export class EntryLog {
     this.#baseTerm = term;
   }
 
-  /** The first index of the run of entries that have the term of the entry at `index`. */
+  /** Returns the first index with the same term as the entry at `index`. */
   firstOfTermAt(index: number): Index {
     const term = this.termAt(index);
     let at = index;
@@ -111,18 +117,24 @@ export class EntryLog {
     return asIndex(at);
   }
 
-  /** The last index at or before `index` whose term is at most `term`; the base when there is none. */
+  /**
+   * Returns the last index at or before `index` whose term is at most `term`, or the base index if
+   * there is none.
+   */
   lastWithTermAtMost(term: Term, index: number): Index {
     let at = Math.min(index, this.lastIndex);
     for (; at > this.#baseIndex; at--) if ((this.termAt(at) ?? 0) <= term) break;
     return asIndex(at);
   }
 
-  /** Where to cut so that at least `entries` entries stay but no more than `bytes`, never beyond `limit`. */
-  cutFor(tail: { readonly entries: number; readonly bytes: number }, limit: Index): Index {
+  /**
+   * Returns the compaction index that retains `tail.entries` entries, capped at `tail.bytes`. Never
+   * exceeds `limit`.
+   */
+  getCompactionIndex(tail: { readonly entries: number; readonly bytes: number }, limit: Index): Index {
     let at = this.lastIndex as number;
     let bytes = 0;
-    for (let kept = 0; at > this.#baseIndex && kept < tail.entries; at--, kept++) {
+    for (let retained = 0; at > this.#baseIndex && retained < tail.entries; at--, retained++) {
       bytes += entryBytes(this.#entries[at - this.#baseIndex - 1] as Entry);
       if (bytes > tail.bytes) break;
     }

@@ -3,20 +3,23 @@ import { asIndex, type Index, type NodeId } from "../../../lib/util/ids.ts";
 import { MAX_SERVERS } from "./limits.ts";
 import type { Configuration, Entry, MembershipChange, ServerEntry, SnapshotMeta } from "./types.ts";
 
-interface Placed {
+interface IndexedConfiguration {
   readonly index: Index;
   readonly configuration: Configuration;
 }
 
 export const NO_SERVERS: Configuration = { servers: [] };
 
-/** The configurations that log and snapshot hold. The newest one is in force, committed or not. Thesis §4.1. */
+/**
+ * The configurations in the log and snapshot. The latest is in effect, whether or not it is
+ * committed (thesis §4.1).
+ */
 export class ConfigurationHistory {
-  /** In order of index; the first one stands for the snapshot (or for nothing, at index 0). */
-  #placed: Placed[];
+  /** Ordered by index. The first comes from the snapshot, or is empty at index 0. */
+  #history: IndexedConfiguration[];
 
   constructor(snapshot: SnapshotMeta | undefined, entries: readonly Entry[]) {
-    this.#placed = [
+    this.#history = [
       snapshot === undefined ? { index: asIndex(0), configuration: NO_SERVERS } : { index: snapshot.configurationIndex, configuration: snapshot.configuration },
     ];
     this.append(snapshot === undefined ? entries : entries.filter((entry) => entry.index > snapshot.index));
@@ -30,46 +33,46 @@ export class ConfigurationHistory {
     return this.#last().index;
   }
 
-  /** The one before the current; the same when there is none. */
+  /** The previous configuration, or the current one if there is no other. */
   get previous(): Configuration {
-    return (this.#placed[this.#placed.length - 2] ?? this.#last()).configuration;
+    return (this.#history[this.#history.length - 2] ?? this.#last()).configuration;
   }
 
   append(entries: readonly Entry[]): void {
     for (let at = 0; at < entries.length; at++) {
       const entry = entries[at] as Entry;
-      if (entry.kind === "config") this.#placed.push({ index: entry.index, configuration: entry.configuration });
+      if (entry.kind === "config") this.#history.push({ index: entry.index, configuration: entry.configuration });
     }
   }
 
-  /** Raft paper §6 and thesis §4.1: a server goes back to the one before when the entry is removed from its log. */
+  /** Reverts to an earlier configuration when the log is truncated (Raft paper §6, thesis §4.1). */
   truncateFrom(index: number): void {
-    while (this.#placed.length > 1 && this.#last().index >= index) this.#placed.pop();
+    while (this.#history.length > 1 && this.#last().index >= index) this.#history.pop();
   }
 
-  /** The one that was in force at `index`, for a snapshot there. */
-  at(index: Index): Placed {
-    let found = this.#placed[0] as Placed;
-    for (const placed of this.#placed) if (placed.index <= index) found = placed;
+  /** Returns the configuration in effect at `index`. */
+  at(index: Index): IndexedConfiguration {
+    let found = this.#history[0] as IndexedConfiguration;
+    for (const indexed of this.#history) if (indexed.index <= index) found = indexed;
     return found;
   }
 
-  /** Forgets those before the one in force at `index`. */
+  /** Discards configurations older than the one in effect at `index`. */
   compact(index: Index): void {
-    const keep = this.#placed.indexOf(this.at(index));
-    this.#placed.splice(0, keep);
+    const keep = this.#history.indexOf(this.at(index));
+    this.#history.splice(0, keep);
   }
 
   reset(snapshot: SnapshotMeta): void {
-    this.#placed = [{ index: snapshot.configurationIndex, configuration: snapshot.configuration }];
+    this.#history = [{ index: snapshot.configurationIndex, configuration: snapshot.configuration }];
   }
 
   find(id: NodeId): ServerEntry | undefined {
     return findServer(this.current, id);
   }
 
-  #last(): Placed {
-    return this.#placed[this.#placed.length - 1] as Placed;
+  #last(): IndexedConfiguration {
+    return this.#history[this.#history.length - 1] as IndexedConfiguration;
   }
 }
 
@@ -87,13 +90,13 @@ export function countVoters(configuration: Configuration): number {
   return count;
 }
 
-/** A configuration of these servers, sorted by id. */
-export function configurationOf(servers: Iterable<ServerEntry>): Configuration {
+/** Builds a configuration with the servers sorted by ID. */
+export function buildRaftConfiguration(servers: Iterable<ServerEntry>): Configuration {
   return { servers: [...servers].sort((a, b) => (a.id < b.id ? -1 : a.id > b.id ? 1 : 0)) };
 }
 
-/** What is wrong with a configuration that somebody wants to start with; `undefined` when nothing is. */
-export function configurationFault(servers: readonly ServerEntry[]): string | undefined {
+/** Validates a bootstrap configuration. Returns the problem, or `undefined` if it is valid. */
+export function validateRaftConfiguration(servers: readonly ServerEntry[]): string | undefined {
   if (servers.length > MAX_SERVERS) return `more than ${MAX_SERVERS} servers`;
   const ids = new Set<string>();
   for (const server of servers) {
@@ -109,13 +112,16 @@ export type PlannedChange =
   | { readonly kind: "nothing" }
   | { readonly kind: "refused"; readonly code: ErrorCode; readonly reason: string };
 
-/** `undefined`: no member any more. */
+/** `undefined` means that the server is removed. */
 const SUFFRAGE_AFTER = { promote: "voter", demote: "learner", remove: undefined } as const satisfies Record<
   Exclude<MembershipChange["kind"], "add-learner">,
   ServerEntry["suffrage"] | undefined
 >;
 
-/** The configuration after one change, or why it may not be made. Thesis §4.1, §4.2.1. */
+/**
+ * Returns the configuration that results from a change, or the reason for rejecting it (thesis
+ * §4.1, §4.2.1).
+ */
 export function planChange(current: Configuration, change: MembershipChange): PlannedChange {
   const known = findServer(current, change.id);
   if (change.kind === "add-learner") return planAdd(current, known, change);
@@ -126,7 +132,7 @@ export function planChange(current: Configuration, change: MembershipChange): Pl
   if (suffrage !== "voter" && known.suffrage === "voter" && !others.some((server) => server.suffrage === "voter")) {
     return { kind: "refused", code: "conflict", reason: `Cannot ${change.kind} server "${change.id}": it is the last voter` };
   }
-  return { kind: "change", configuration: suffrage === undefined ? { servers: others } : configurationOf([...others, { ...known, suffrage }]) };
+  return { kind: "change", configuration: suffrage === undefined ? { servers: others } : buildRaftConfiguration([...others, { ...known, suffrage }]) };
 }
 
 function planAdd(current: Configuration, known: ServerEntry | undefined, change: MembershipChange & { readonly kind: "add-learner" }): PlannedChange {
@@ -136,5 +142,5 @@ function planAdd(current: Configuration, known: ServerEntry | undefined, change:
     return { kind: "refused", code: "conflict", reason: `Cannot add server "${id}": there are ${MAX_SERVERS} already` };
   }
   const added: ServerEntry = { id, address, name, suffrage: known?.suffrage ?? "learner" };
-  return { kind: "change", configuration: configurationOf([...current.servers.filter((server) => server !== known), added]) };
+  return { kind: "change", configuration: buildRaftConfiguration([...current.servers.filter((server) => server !== known), added]) };
 }

@@ -2,8 +2,9 @@ import type { Index, Term } from "../../../lib/util/ids.ts";
 import type { Entry, SnapshotMeta } from "./types.ts";
 
 /**
- * What servers say to each other: plain objects, fit for msgpack as they are. `term` is the sender's, but for pre-votes.
- * Nobody alters a message once it is sent: one object may go to several servers.
+ * A message between Raft servers, as a plain object ready for msgpack. `term` is the sender's,
+ * except in pre-votes. Messages must not be mutated, because one object may be sent to several
+ * peers.
  */
 export type RaftMessage =
   | VoteRequest
@@ -18,18 +19,24 @@ export type RaftMessage =
   | SnapshotAck
   | TimeoutNow;
 
-/** Raft paper §5.2; with `pre` thesis §9.6: `term` is then the term that would be stood for, and nobody changes its own. */
+/**
+ * RequestVote (Raft paper §5.2). For a pre-vote (thesis §9.6), `term` is the proposed term and no
+ * server changes its own.
+ */
 export interface VoteRequest {
   readonly kind: "vote-request";
   readonly term: Term;
   readonly pre: boolean;
-  /** The leader itself asked for this election, so its word holds no votes back. Thesis §4.2.3, last paragraph. */
+  /**
+   * Set for a leadership transfer, which overrides vote withholding (thesis §4.2.3, last
+   * paragraph).
+   */
   readonly force: boolean;
   readonly lastIndex: Index;
   readonly lastTerm: Term;
 }
 
-/** A granted pre-vote carries the term that was asked for, everything else the sender's own. */
+/** A granted pre-vote carries the requested term; all other responses carry the sender's. */
 export interface VoteResponse {
   readonly kind: "vote-response";
   readonly term: Term;
@@ -37,7 +44,7 @@ export interface VoteResponse {
   readonly granted: boolean;
 }
 
-/** Raft paper §5.3. `commit` may be beyond the entries. */
+/** AppendEntries (Raft paper §5.3). `commit` may exceed the last entry's index. */
 export interface Append {
   readonly kind: "append";
   readonly term: Term;
@@ -47,14 +54,17 @@ export interface Append {
   readonly entries: readonly Entry[];
 }
 
-/** Everything up to `match` is as the leader has it, and synced. */
+/** The follower's log matches the leader's up to `match` and is synced. */
 export interface AppendOk {
   readonly kind: "append-ok";
   readonly term: Term;
   readonly match: Index;
 }
 
-/** Raft paper §5.3, last paragraphs: `conflictTerm` 0 when the log ends before `prevIndex`; `conflictIndex` is then where it ends, plus one. */
+/**
+ * Rejects an append with a conflict hint (Raft paper §5.3). If the log ends before `prevIndex`,
+ * `conflictTerm` is 0 and `conflictIndex` is the last index plus one.
+ */
 export interface AppendReject {
   readonly kind: "append-reject";
   readonly term: Term;
@@ -63,14 +73,17 @@ export interface AppendReject {
   readonly conflictTerm: Term;
 }
 
-/** `commit` is never beyond what the receiver is known to have. `sent` and `read` come back in the answer: lease and read index, thesis §6.4. */
+/**
+ * `commit` never exceeds the receiver's match index. The response echoes `sent` for the lease and
+ * `read` for ReadIndex (thesis §6.4).
+ */
 export interface Heartbeat {
   readonly kind: "heartbeat";
   readonly term: Term;
   readonly commit: Index;
   /** The leader's time in ticks when it was sent. */
   readonly sent: number;
-  /** The newest batch of reads that waits to hear that the leader still leads; 0 for none. */
+  /** The latest read batch awaiting leadership confirmation, or 0 if none. */
   readonly read: number;
 }
 
@@ -81,14 +94,20 @@ export interface HeartbeatOk {
   readonly read: number;
 }
 
-/** Told when nothing else is on its way that would carry it, so that followers apply at once; not answered. */
+/**
+ * Announces the commit index when no append is pending, so that followers apply promptly. Has no
+ * response.
+ */
 export interface CommitNotice {
   readonly kind: "commit";
   readonly term: Term;
   readonly commit: Index;
 }
 
-/** Raft paper §7, with the thesis' offset (§5.1). `data` is empty when the leader only asks how far the receiver is. */
+/**
+ * InstallSnapshot chunk (Raft paper §7, thesis §5.1). Empty `data` requests the receiver's current
+ * offset.
+ */
 export interface SnapshotChunk {
   readonly kind: "snapshot";
   readonly term: Term;
@@ -98,7 +117,10 @@ export interface SnapshotChunk {
   readonly data: Uint8Array;
 }
 
-/** `offset` bytes of the snapshot at `index` are written. `failed`: and the rest could not be. */
+/**
+ * Acknowledges `offset` bytes of the snapshot at `index`. `failed` means that the rest could not be
+ * written.
+ */
 export interface SnapshotAck {
   readonly kind: "snapshot-ack";
   readonly term: Term;
@@ -107,7 +129,10 @@ export interface SnapshotAck {
   readonly failed: boolean;
 }
 
-/** Stand for election now. Void once a heartbeat sent later has been heard. Thesis §3.10. */
+/**
+ * Tells the receiver to start an election immediately. Ignored if a later heartbeat has been
+ * received (thesis §3.10).
+ */
 export interface TimeoutNow {
   readonly kind: "timeout-now";
   readonly term: Term;

@@ -1,26 +1,29 @@
 import type { NodeId } from "../../../lib/util/ids.ts";
 import type { Entry, HardState, SnapshotMeta } from "./types.ts";
 
-/** Times of raft, in ticks. */
+/** Raft timing parameters, in ticks. */
 export interface RaftTiming {
   readonly heartbeatTicks: number;
-  /** Timeouts are drawn from this up to twice this. */
+  /** Election timeouts are random between this value and twice this value. */
   readonly electionTicks: number;
-  /** After a leader's word no vote is given for so long. */
+  /** How long to refuse votes after hearing from a leader. */
   readonly withholdTicks: number;
-  /** Less than `withholdTicks`: what clocks may run apart, and a tick at either end. Thesis §6.4.1. */
+  /** Must be below `withholdTicks` by the clock drift plus one tick at each end (thesis §6.4.1). */
   readonly leaseTicks: number;
 }
 
-/** At a tick of 10 ms: heartbeat 50 ms (its driver has longer ones), election 500 to 1000 ms, votes withheld for 250 ms, lease 200 ms. */
+/**
+ * With 10 ms ticks: 50 ms heartbeat (the driver uses a longer one), 500 to 1000 ms election
+ * timeout, 250 ms vote withholding and a 200 ms lease.
+ */
 export const DEFAULT_TIMING: RaftTiming = { heartbeatTicks: 5, electionTicks: 50, withholdTicks: 25, leaseTicks: 20 };
 
 export interface RaftCoreOptions {
   readonly id: NodeId;
   readonly timing: RaftTiming;
-  /** A whole number from 0 to `below` - 1. */
+  /** Returns a random integer in [0, below). */
   readonly random: (below: number) => number;
-  /** What is kept in the log behind a snapshot: at least so many entries, but no more bytes. */
+  /** Trailing log to retain after a snapshot: this many entries, capped at this many bytes. */
   readonly tail: { readonly entries: number; readonly bytes: number };
   readonly stored: {
     readonly hardState: HardState;

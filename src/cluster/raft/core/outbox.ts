@@ -6,14 +6,20 @@ import type { Entry, HardState } from "./types.ts";
 
 const NO_ENTRIES: readonly Entry[] = [];
 
-/** Gathers the effects of one step; what is to be written in it becomes one `persist`. Knows what the disk has. */
+/**
+ * Collects the effects of one step, merging its writes into a single `persist`, and tracks the
+ * stable index.
+ */
 export class Outbox {
   #effects: Effect[] = [];
   #hardState: HardState | undefined;
   #truncateFrom: number | undefined;
   #entries: readonly Entry[] = NO_ENTRIES;
   #sequence = 0;
-  /** Writes not heard of yet: sequence, and up to where the log is on disk once it is done. Truncation lowers that. */
+  /**
+   * Unacknowledged writes, each with the stable index that it will reach. Truncation lowers that
+   * index.
+   */
   readonly #pending: { readonly sequence: number; last: number }[] = [];
   #stable: number;
 
@@ -21,12 +27,12 @@ export class Outbox {
     this.#stable = stable;
   }
 
-  /** Up to here the log in memory is on disk. */
+  /** Highest log index known to be on disk. */
   get stable(): Index {
     return asIndex(this.#stable);
   }
 
-  /** The sequence that the write of this step has (if there is one). */
+  /** The sequence number that this step's write will have. */
   get sequence(): number {
     return this.#sequence + 1;
   }
@@ -39,7 +45,7 @@ export class Outbox {
     this.#effects.push({ kind: "send", to, message, when: "now" });
   }
 
-  /** For what promises something: leaves once everything asked to be written so far is. */
+  /** Sends a message after all earlier writes are persisted. */
   sendPersisted(to: NodeId, message: RaftMessage): void {
     this.#effects.push({ kind: "send", to, message, when: "persisted" });
   }
@@ -48,7 +54,10 @@ export class Outbox {
     this.#hardState = hardState;
   }
 
-  /** At most once a step, after any truncation. The array is not copied. */
+  /**
+   * Queues entries for writing, without copying the array. Call at most once per step, after any
+   * truncation.
+   */
   writeEntries(entries: readonly Entry[]): void {
     assert(this.#entries.length === 0, "one batch of entries a step");
     this.#entries = entries;
@@ -61,12 +70,12 @@ export class Outbox {
     for (const write of this.#pending) write.last = Math.min(write.last, index - 1);
   }
 
-  /** A snapshot that is on disk stands for everything up to `index`. */
+  /** Marks everything up to `index` as stable because a stored snapshot covers it. */
   stableAt(index: Index): void {
     this.#stable = Math.max(this.#stable, index);
   }
 
-  /** True when more of the log is on disk than before. */
+  /** Acknowledges writes up to `sequence`. Returns true if the stable index advanced. */
   persisted(sequence: number): boolean {
     const before = this.#stable;
     let done = 0;
@@ -78,7 +87,7 @@ export class Outbox {
     return this.#stable > before;
   }
 
-  /** The effects of this step, what is to be written first. */
+  /** Returns and clears this step's effects, with the `persist` first. */
   take(lastIndex: Index): readonly Effect[] {
     const effects = this.#effects;
     this.#effects = [];

@@ -3,48 +3,56 @@ import { MAX_INFLIGHT_BYTES, MAX_INFLIGHT_MESSAGES } from "./limits.ts";
 import type { SnapshotMeta } from "./types.ts";
 
 /**
- * - `probe`: where the logs agree is not known yet; one append at a time
- * - `replicate`: known; appends are sent ahead of their answers
- * - `snapshot`: the log no longer reaches back far enough
+ * Replication state of a peer. In `probe`, the match index is unknown and appends are sent one at a
+ * time. In `replicate`, appends are pipelined. In `snapshot`, the entries that the peer needs have
+ * been compacted.
  */
 export type ProgressState = "probe" | "replicate" | "snapshot";
 
-/** A snapshot on its way to a peer. */
-export interface Sending {
+/** An outgoing snapshot transfer. */
+export interface OutgoingSnapshot {
   readonly meta: SnapshotMeta;
   readonly sizeBytes: number;
-  /** Bytes that the peer has said it has written. */
+  /** Bytes that the peer has acknowledged. */
   acked: number;
   /** Bytes handed to the transport. */
   sent: number;
-  /** Counted ticks at the last sign of progress. */
+  /** The counted tick of the last progress. */
   progressAt: number;
 }
 
-/** What the leader knows of one other server. Raft paper, figure 2: nextIndex, matchIndex. */
+/**
+ * The leader's replication progress for one peer: nextIndex and matchIndex in the Raft paper,
+ * figure 2.
+ */
 export class Progress {
   readonly id: NodeId;
   voter: boolean;
-  /** Set when the server has been removed: it is kept up until the entry at this index, which says so, is committed. */
+  /**
+   * Index of the entry that removes this peer. Replication continues until that entry is committed.
+   */
   leavingAt: Index | undefined;
   state: ProgressState = "probe";
   match: Index = asIndex(0);
   next: Index;
-  /** In `probe`: an append went out at this time (in ticks by the clock) and is not answered. */
+  /** In `probe`, the real tick at which the unacknowledged append was sent. */
   pausedAt: number | undefined;
-  /** The highest commit index it was told. */
-  commitTold = 0;
-  /** Counted ticks when it last answered; real ticks of the newest heartbeat it answered; newest read batch it confirmed. */
+  /** The highest commit index sent to the peer. */
+  sentCommit = 0;
+  /**
+   * Counted tick of the peer's last response. The next fields hold the latest heartbeat time and
+   * read batch that it acknowledged.
+   */
   contactTick: number;
   ackedSent = -1;
   readAck = 0;
-  /** Whether it has answered at all in this term. */
-  heard = false;
-  /** `match` as it was at the last heartbeat's answer: no progress in between hints at loss. */
+  /** Whether the peer has responded in this term. */
+  responded = false;
+  /** `match` at the last heartbeat response. No progress since then suggests a lost append. */
   matchAtHeartbeat = -1;
-  sending: Sending | undefined;
-  readonly #lasts: number[] = [];
-  readonly #sizes: number[] = [];
+  sending: OutgoingSnapshot | undefined;
+  readonly #inflightLastIndexes: number[] = [];
+  readonly #inflightSizes: number[] = [];
   #inflightBytes = 0;
 
   constructor(id: NodeId, voter: boolean, next: Index, tick: number) {
@@ -54,37 +62,37 @@ export class Progress {
     this.contactTick = tick;
   }
 
-  /** Whether an append with entries may go out now. */
+  /** Whether flow control allows another append. */
   get ready(): boolean {
-    if (this.state === "replicate") return this.#lasts.length < MAX_INFLIGHT_MESSAGES && this.#inflightBytes < MAX_INFLIGHT_BYTES;
+    if (this.state === "replicate") return this.#inflightLastIndexes.length < MAX_INFLIGHT_MESSAGES && this.#inflightBytes < MAX_INFLIGHT_BYTES;
     return this.state === "probe" && this.pausedAt === undefined;
   }
 
   get inflight(): number {
-    return this.#lasts.length;
+    return this.#inflightLastIndexes.length;
   }
 
-  /** An append that ends at `last` has gone out. */
+  /** Records that an append ending at `last` was sent. */
   sentUpTo(last: Index, bytes: number, time: number): void {
     if (this.state === "probe") {
       this.pausedAt = time;
       return;
     }
     this.next = asIndex(last + 1);
-    this.#lasts.push(last);
-    this.#sizes.push(bytes);
+    this.#inflightLastIndexes.push(last);
+    this.#inflightSizes.push(bytes);
     this.#inflightBytes += bytes;
   }
 
-  /** The peer has synced everything up to `match`. */
+  /** Records that the peer has synced the log up to `match`. */
   acked(match: Index): void {
     if (match > this.match) this.match = match;
     if (this.next <= match) this.next = asIndex(match + 1);
     let done = 0;
-    while (done < this.#lasts.length && (this.#lasts[done] as number) <= match) this.#inflightBytes -= this.#sizes[done++] as number;
+    while (done < this.#inflightLastIndexes.length && (this.#inflightLastIndexes[done] as number) <= match) this.#inflightBytes -= this.#inflightSizes[done++] as number;
     if (done > 0) {
-      this.#lasts.splice(0, done);
-      this.#sizes.splice(0, done);
+      this.#inflightLastIndexes.splice(0, done);
+      this.#inflightSizes.splice(0, done);
     }
   }
 
@@ -98,7 +106,7 @@ export class Progress {
     this.next = asIndex(this.match + 1);
   }
 
-  toSnapshot(sending: Sending): void {
+  toSnapshot(sending: OutgoingSnapshot): void {
     this.#enter("snapshot");
     this.sending = sending;
   }
@@ -107,8 +115,8 @@ export class Progress {
     this.state = state;
     this.pausedAt = undefined;
     this.sending = undefined;
-    this.#lasts.length = 0;
-    this.#sizes.length = 0;
+    this.#inflightLastIndexes.length = 0;
+    this.#inflightSizes.length = 0;
     this.#inflightBytes = 0;
   }
 }

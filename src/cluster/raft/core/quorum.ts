@@ -1,11 +1,11 @@
-/** How many of `voters` are a majority. */
+/** Returns the quorum size for `voters` voters. */
 export function majority(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 
 /**
- * The largest value that a majority of the first `count` values reaches. Raft paper §5.3: with match indexes, what is on a majority.
- * Reorders `values`: it is the caller's scratch paper. 0 when nobody votes.
+ * Returns the largest value reached by a majority of the first `count` values, or 0 if `count` is
+ * 0. For match indexes, this is the quorum index (Raft paper §5.3). Sorts `values` in place.
  */
 export function quorumValue(values: number[], count: number): number {
   for (let at = 1; at < count; at++) {
@@ -17,10 +17,13 @@ export function quorumValue(values: number[], count: number): number {
   return count === 0 ? 0 : (values[majority(count) - 1] as number);
 }
 
-/** How an election stands. `lost`: so many refused that a majority can no longer be had. */
+/** The state of an election. `lost` means that a majority is no longer possible. */
 export type Tally = "won" | "lost" | "open";
 
-/** Counts of voters only; a voter that has not answered is in neither. */
+/**
+ * Returns the election result from the granted and refused votes. Pending voters are in neither
+ * count.
+ */
 export function tally(voters: number, granted: number, refused: number): Tally {
   if (granted >= majority(voters)) return "won";
   return refused > voters - majority(voters) ? "lost" : "open";

@@ -1,6 +1,6 @@
 import type { CoreState } from "./state.ts";
 
-/** Answers the batches that a majority has confirmed. */
+/** Emits `read-ready` for the read batches that a quorum has confirmed. */
 export function releaseReads(state: CoreState): void {
   const { lead } = state;
   if (lead === undefined) return;
@@ -11,10 +11,12 @@ export function releaseReads(state: CoreState): void {
 }
 
 /**
- * Whether no other server can have become leader, `sinceTick` ticks by the clock after the last tick. Thesis §6.4.1:
- * a majority answered heartbeats *sent* within the lease, and gives no vote for longer than that. Not while a hand-over
- * could be under way, since it overrides withheld votes, and not for a leader that has removed itself: who is left may be a
- * majority alone.
+ * Returns whether the leader lease is valid `sinceTick` real ticks after the last tick (thesis
+ * §6.4.1). The lease runs from the send time of a heartbeat that a quorum acknowledged, and those
+ * servers withhold votes for longer than it lasts.
+ *
+ * There is no lease during a leadership transfer, which overrides vote withholding, or after the
+ * leader removes itself, since the remaining servers may form a quorum alone.
  */
 export function holdsLease(state: CoreState, sinceTick: number): boolean {
   const { lead } = state;

@@ -1,16 +1,19 @@
 import type { Index } from "../../../lib/util/ids.ts";
 
-interface Waiting {
+interface PendingRead {
   readonly batch: number;
-  /** The commit index when the batch was taken up; `undefined` while nothing of the leader's own term is committed. */
+  /**
+   * The commit index when the batch was queued, or `undefined` until the leader commits an entry in
+   * its term.
+   */
   index: Index | undefined;
 }
 
-/** Batches of reads that wait for a majority to confirm the leader. Thesis §6.4. */
+/** Read batches waiting for a quorum to confirm leadership (thesis §6.4). */
 export class ReadQueue {
-  readonly #waiting: Waiting[] = [];
+  readonly #waiting: PendingRead[] = [];
 
-  /** The newest batch that a heartbeat may ask about: one that has its index. 0 for none. */
+  /** The latest batch that has a read index and can be confirmed by a heartbeat, or 0 if none. */
   get newest(): number {
     for (let at = this.#waiting.length - 1; at >= 0; at--) {
       const waiting = this.#waiting[at];
@@ -23,8 +26,11 @@ export class ReadQueue {
     this.#waiting.push({ batch, index });
   }
 
-  /** The leader's term has its first commit: what waited for it reads from here on. True when something did. */
-  begin(index: Index): boolean {
+  /**
+   * Assigns a read index to batches that were waiting for the term's first commit. Returns true if
+   * there were any.
+   */
+  assignIndex(index: Index): boolean {
     let begun = false;
     for (const waiting of this.#waiting) {
       if (waiting.index !== undefined) continue;
@@ -34,7 +40,7 @@ export class ReadQueue {
     return begun;
   }
 
-  /** Takes out the next batch, if it is confirmed. */
+  /** Removes and returns the oldest batch if it is confirmed. */
   take(confirmed: number): { readonly batch: number; readonly index: Index } | undefined {
     const first = this.#waiting[0];
     if (first?.index === undefined || first.batch > confirmed) return undefined;

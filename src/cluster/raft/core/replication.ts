@@ -8,23 +8,29 @@ import { checkSending, startSending } from "./snapshot-sender.ts";
 import type { CoreState } from "./state.ts";
 import type { Entry } from "./types.ts";
 
-/** Sends a peer what it lacks, as far as flow control allows. Raft paper §5.3, thesis §10.2.1 (pipelining). */
+/**
+ * Sends a peer its missing entries, subject to flow control (Raft paper §5.3; pipelining, thesis
+ * §10.2.1).
+ */
 export function replicate(state: CoreState, lead: Leadership, peer: Progress): void {
   while (peer.ready && peer.next <= state.log.lastIndex) {
-    const message = appendFor(state, lead, peer.next);
+    const message = buildAppend(state, lead, peer.next);
     if (message === undefined) {
       startSending(state, peer);
       return;
     }
     const last = asIndex(message.prevIndex + message.entries.length);
-    peer.sentUpTo(last, bytesOf(message.entries), state.time);
-    peer.commitTold = Math.max(peer.commitTold, Math.min(message.commit, last));
+    peer.sentUpTo(last, getAppendBytes(message.entries), state.time);
+    peer.sentCommit = Math.max(peer.sentCommit, Math.min(message.commit, last));
     state.out.send(peer.id, message);
   }
 }
 
-/** An append that begins at `next`; the one made for another peer when it is the same. `undefined`: the log no longer reaches there. */
-function appendFor(state: CoreState, lead: Leadership, next: Index): Append | undefined {
+/**
+ * Builds an append starting at `next`, reusing the cached message if it matches. Returns
+ * `undefined` if those entries are compacted.
+ */
+function buildAppend(state: CoreState, lead: Leadership, next: Index): Append | undefined {
   const { log } = state;
   const { shared } = lead;
   if (shared !== undefined && shared.prevIndex === next - 1 && lead.sharedEnd === log.lastIndex && shared.commit === state.commit) return shared;
@@ -37,24 +43,27 @@ function appendFor(state: CoreState, lead: Leadership, next: Index): Append | un
   return message;
 }
 
-/** A batch just appended is what peers that keep up need: the message is made once, around the array that is there. */
+/**
+ * Caches one append message for a new batch, so that all up-to-date peers share it without copying
+ * the entries.
+ */
 export function shareBatch(state: CoreState, lead: Leadership, entries: readonly Entry[]): void {
   const first = entries[0];
   if (first === undefined || lead.list.length === 0) return;
-  if (entries.length > MAX_APPEND_ENTRIES || (entries.length > 1 && bytesOf(entries) > MAX_APPEND_BYTES)) return;
+  if (entries.length > MAX_APPEND_ENTRIES || (entries.length > 1 && getAppendBytes(entries) > MAX_APPEND_BYTES)) return;
   const prevTerm = state.log.termAt(first.index - 1);
   if (prevTerm === undefined) return;
   lead.shared = { kind: "append", term: state.term, prevIndex: asIndex(first.index - 1), prevTerm, commit: state.commit, entries };
   lead.sharedEnd = state.log.lastIndex;
 }
 
-function bytesOf(entries: readonly Entry[]): number {
+function getAppendBytes(entries: readonly Entry[]): number {
   let bytes = ENTRY_OVERHEAD_BYTES;
   for (let at = 0; at < entries.length; at++) bytes += entryBytes(entries[at] as Entry);
   return bytes;
 }
 
-/** An append without entries: its answer tells whether what was sent has arrived. */
+/** Sends an empty append to find out whether earlier ones arrived. */
 function sendEmpty(state: CoreState, peer: Progress): void {
   const prevIndex = asIndex(peer.next - 1);
   const prevTerm = state.log.termAt(prevIndex);
@@ -68,14 +77,14 @@ export function broadcastHeartbeat(state: CoreState, lead: Leadership): void {
   const read = lead.reads.newest;
   for (const peer of lead.list) {
     const commit = asIndex(Math.min(peer.match, state.commit));
-    peer.commitTold = Math.max(peer.commitTold, commit);
+    peer.sentCommit = Math.max(peer.sentCommit, commit);
     state.out.send(peer.id, { kind: "heartbeat", term: state.term, commit, sent: state.time, read });
   }
 }
 
 export function handleAppendOk(state: CoreState, lead: Leadership, peer: Progress, message: AppendOk): void {
   const { match } = message;
-  if (match > state.log.lastIndex) return; // Not an answer to anything that was sent in this term.
+  if (match > state.log.lastIndex) return; // Not a response to anything sent in this term.
   const { sending } = peer;
   if (sending !== undefined && match < sending.meta.index) return;
   peer.acked(match);
@@ -83,20 +92,23 @@ export function handleAppendOk(state: CoreState, lead: Leadership, peer: Progres
   replicate(state, lead, peer);
 }
 
-/** The peer's knowledge of the commit index, when it has caught up and nothing else will tell it. */
-export function tellCommitTo(state: CoreState, peer: Progress): void {
+/** Sends the commit index to a caught-up peer when no in-flight append will carry it. */
+export function sendCommitIndex(state: CoreState, peer: Progress): void {
   const known = asIndex(Math.min(peer.match, state.commit));
-  if (peer.state !== "replicate" || known <= peer.commitTold || peer.inflight > 0) return;
-  peer.commitTold = known;
+  if (peer.state !== "replicate" || known <= peer.sentCommit || peer.inflight > 0) return;
+  peer.sentCommit = known;
   state.out.send(peer.id, { kind: "commit", term: state.term, commit: known });
 }
 
-/** Raft paper §5.3: goes back by whole terms until the logs agree. */
+/**
+ * Handles a rejected append by backing up a term at a time until the logs match (Raft paper §5.3).
+ */
 export function handleReject(state: CoreState, lead: Leadership, peer: Progress, message: AppendReject): void {
   if (peer.state === "snapshot") return;
-  if (peer.state === "probe" && message.prevIndex !== peer.next - 1) return; // The answer to an older append.
+  // Stale response to an earlier append.
+  if (peer.state === "probe" && message.prevIndex !== peer.next - 1) return;
   if (message.prevIndex === peer.match && peer.state === "probe" && message.conflictIndex <= peer.match) {
-    // It has lost what it had synced. Counting it no longer is the safe side.
+    // The peer lost entries that it had synced. Lowering its match index is the safe choice.
     peer.match = asIndex(Math.max(0, message.conflictIndex - 1));
   } else if (message.prevIndex <= peer.match) return;
   peer.toProbe(asIndex(Math.max(nextAfterConflict(state, message), peer.match + 1)));
@@ -117,7 +129,8 @@ export function handleHeartbeatOk(state: CoreState, lead: Leadership, peer: Prog
     checkSending(state, peer);
     return;
   }
-  // It answers what was sent later than the append: that is lost, or waits for its disk.
+  // The peer acknowledged a heartbeat sent after the probe, so the probe was lost or is waiting for
+  // its disk.
   if (peer.pausedAt !== undefined && message.sent > peer.pausedAt) peer.pausedAt = undefined;
   if (peer.match < state.log.lastIndex) {
     const stuck = peer.matchAtHeartbeat === peer.match && peer.next > peer.match + 1;
@@ -128,14 +141,14 @@ export function handleHeartbeatOk(state: CoreState, lead: Leadership, peer: Prog
   peer.matchAtHeartbeat = peer.match;
 }
 
-/** What was on its way to this peer may be lost. */
+/** Rewinds replication to an unreachable peer because in-flight messages may be lost. */
 export function peerUnreachable(state: CoreState, peer: Progress): void {
   switch (peer.state) {
     case "probe":
       return;
     case "replicate":
       peer.toProbe(asIndex(peer.match + 1));
-      peer.pausedAt = state.time; // until it answers a heartbeat
+      peer.pausedAt = state.time; // until it acknowledges a heartbeat
       return;
     case "snapshot":
       if (peer.sending !== undefined) peer.sending.sent = peer.sending.acked;

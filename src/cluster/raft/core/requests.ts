@@ -4,16 +4,19 @@ import { asIndex, asTerm, type Index, type NodeId } from "../../../lib/util/ids.
 import { campaign, leaderUnreachable } from "./election.ts";
 import { appendCommands, appendConfiguration, handOver } from "./leader.ts";
 import type { Leadership } from "./leadership.ts";
-import { configurationFault, configurationOf, planChange } from "./membership.ts";
+import { validateRaftConfiguration, buildRaftConfiguration, planChange } from "./membership.ts";
 import { releaseReads } from "./read-index.ts";
 import { broadcastHeartbeat, peerUnreachable } from "./replication.ts";
 import { becomeFollower } from "./roles.ts";
 import type { CoreState } from "./state.ts";
-import { furthestVoter, startTransfer } from "./transfer.ts";
+import { findBestSuccessor, startTransfer } from "./transfer.ts";
 import type { Entry, MembershipChange, ServerEntry } from "./types.ts";
 
-/** The leader's office, when it may append now; otherwise the refusal is said. */
-function leading(state: CoreState, action: string): Leadership | undefined {
+/**
+ * Returns the leader state if this server can append. Otherwise emits a rejection and returns
+ * `undefined`.
+ */
+function requireLeadership(state: CoreState, action: string): Leadership | undefined {
   const { lead } = state;
   if (lead === undefined) refuse(state, "not-leader", `Cannot ${action}: this server is not the leader`);
   else if (lead.transfer !== undefined) refuse(state, "not-leader", `Cannot ${action}: leadership is being transferred`);
@@ -29,18 +32,21 @@ function accept(state: CoreState, first: Index): void {
   state.out.push({ kind: "accepted", first, last: state.log.lastIndex, term: state.term });
 }
 
-/** Raft paper §5.3. */
+/** Appends commands to the leader's log (Raft paper §5.3). */
 export function propose(state: CoreState, commands: readonly Uint8Array[]): void {
-  const lead = leading(state, "propose");
+  const lead = requireLeadership(state, "propose");
   if (lead === undefined) return;
   const first = asIndex(state.log.lastIndex + 1);
   appendCommands(state, lead, commands);
   accept(state, first);
 }
 
-/** Thesis §4.1: one change at a time, and none before the leader has committed in its own term. */
+/**
+ * Applies a membership change. Allows one at a time, and only after the leader has committed in its
+ * term (thesis §4.1).
+ */
 export function changeMembership(state: CoreState, change: MembershipChange): void {
-  const lead = leading(state, "change the configuration");
+  const lead = requireLeadership(state, "change the configuration");
   if (lead === undefined) return;
   const { configs } = state;
   if (state.commit < lead.termStart || configs.currentIndex > state.commit) {
@@ -56,7 +62,7 @@ export function changeMembership(state: CoreState, change: MembershipChange): vo
       state.out.push({ kind: "accepted", first: configs.currentIndex, last: configs.currentIndex, term: state.term });
       return;
     case "change":
-      if (change.kind === "promote" && !caughtUp(state, lead, change.id)) {
+      if (change.kind === "promote" && !isCaughtUp(state, lead, change.id)) {
         refuse(state, "conflict", `Cannot promote server "${change.id}": it has not caught up`);
         return;
       }
@@ -68,31 +74,38 @@ export function changeMembership(state: CoreState, change: MembershipChange): vo
   }
 }
 
-/** Thesis §4.2.1: within one election timeout of the end of the log, and answering. */
-function caughtUp(state: CoreState, lead: Leadership, id: NodeId): boolean {
+/**
+ * Returns whether a peer is responsive and within one election timeout of the end of the log
+ * (thesis §4.2.1).
+ */
+function isCaughtUp(state: CoreState, lead: Leadership, id: NodeId): boolean {
   if (id === state.id) return true;
   const peer = lead.peers.get(id);
-  if (peer === undefined || !peer.heard || peer.state !== "replicate") return false;
+  if (peer === undefined || !peer.responded || peer.state !== "replicate") return false;
   return peer.match >= lead.caughtUpAt && peer.match >= lead.termStart && state.ticks - peer.contactTick < state.timing.electionTicks;
 }
 
-/** The first entry of a new cluster; the same on every server that is told so. */
+/** Writes the first entry of a new cluster, which is identical on all bootstrapped servers. */
 export function bootstrap(state: CoreState, servers: readonly ServerEntry[]): void {
-  const fault = configurationFault(servers);
+  const problem = validateRaftConfiguration(servers);
   if (state.log.lastIndex > 0) return refuse(state, "conflict", "Cannot bootstrap: this server has a log already");
-  if (fault !== undefined) return refuse(state, "bad-request", `Cannot bootstrap: ${fault}`);
+  if (problem !== undefined) return refuse(state, "bad-request", `Cannot bootstrap: ${problem}`);
   const term = asTerm(1);
   if (state.term < term) becomeFollower(state, term, undefined);
-  const entry: Entry = { kind: "config", term, index: asIndex(1), configuration: configurationOf(servers) };
+  const entry: Entry = { kind: "config", term, index: asIndex(1), configuration: buildRaftConfiguration(servers) };
   state.log.append([entry]);
   state.configs.append([entry]);
   state.out.writeEntries([entry]);
   accept(state, entry.index);
   if (state.soleVoter) campaign(state, false);
-  else state.electionElapsed = state.electionTimeout; // nobody leads yet: the next tick asks for votes
+  // there is no leader yet, so campaign on the next tick
+  else state.electionElapsed = state.electionTimeout;
 }
 
-/** Thesis §6.4: asks a majority, at once, whether this server still leads. */
+/**
+ * Starts a ReadIndex request, confirming leadership with an immediate heartbeat round (thesis
+ * §6.4).
+ */
 export function readIndex(state: CoreState, batch: number): void {
   const { lead } = state;
   if (lead === undefined) return refuse(state, "not-leader", "Cannot read: this server is not the leader");
@@ -103,33 +116,38 @@ export function readIndex(state: CoreState, batch: number): void {
   if (lead.reads.newest > 0) broadcastHeartbeat(state, lead);
 }
 
-/** Thesis §3.10. */
+/** Starts a leadership transfer (thesis §3.10). */
 export function transferLeadership(state: CoreState, to: NodeId | undefined): void {
   if (state.lead === undefined) refuse(state, "not-leader", "Cannot transfer leadership: this server is not the leader");
   else startTransfer(state, state.lead, to);
 }
 
-/** A connection to that server was refused or broke. */
+/** Handles a refused or broken connection to a server. */
 export function serverUnreachable(state: CoreState, id: NodeId): void {
   const peer = state.lead?.peers.get(id);
   if (peer !== undefined) peerUnreachable(state, peer);
   leaderUnreachable(state, id);
 }
 
-/** A leader that cannot do its work lets go of it; a follower that was away looks first at what has come in meanwhile. */
-export function stalled(state: CoreState, what: "disk" | "loop"): void {
+/**
+ * Handles a local stall. A leader transfers leadership; a follower resets its election timer so
+ * that it first processes queued messages.
+ */
+export function handleStall(state: CoreState, what: "disk" | "loop"): void {
   const { lead } = state;
   if (lead === undefined) {
     state.electionElapsed = 0;
     return;
   }
-  const successor = furthestVoter(state, lead);
-  if (lead.transfer !== undefined || successor === undefined) return; // Nobody answers: the check of the quorum ends it soon.
-  if (what === "disk" && successor.match <= state.out.stable) return; // The others' disks are no faster.
+  const successor = findBestSuccessor(state, lead);
+  // With no responsive voter, CheckQuorum will make it step down.
+  if (lead.transfer !== undefined || successor === undefined) return;
+  // The other servers' disks are no faster.
+  if (what === "disk" && successor.match <= state.out.stable) return;
   startTransfer(state, lead, successor.id);
 }
 
-/** Hands over without waiting, and does nothing ever after. */
+/** Hands off leadership without waiting and halts the core permanently. */
 export function resign(state: CoreState): void {
   if (state.lead !== undefined) handOver(state, state.lead);
   becomeFollower(state, state.term, undefined);

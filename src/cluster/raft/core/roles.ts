@@ -5,28 +5,29 @@ import type { CoreState } from "./state.ts";
 const ZERO = asIndex(0);
 const NO_TERM = asTerm(0);
 
-/** Raft paper §5.1: whoever sees a higher term follows. Also the way out of any other role within the term. */
+/** Becomes a follower, adopting `term` if it is higher (Raft paper §5.1). */
 export function becomeFollower(state: CoreState, term: Term, leader: NodeId | undefined): void {
   if (term > state.term) {
     state.term = term;
     state.votedFor = undefined;
-    state.heardSent = -1;
+    state.lastHeartbeatSent = -1;
     state.out.writeHardState(state.hardState);
   }
-  // The only lease that a former leader knows to be running is its own, and it has just given that up.
-  if (state.role === "leader") state.silence = state.timing.withholdTicks;
+  // A leader that steps down gives up the only possible lease, so it need not withhold its vote.
+  if (state.role === "leader") state.ticksSinceLeaderContact = state.timing.withholdTicks;
   state.role = "follower";
   state.lead = undefined;
   state.votes = undefined;
-  state.brokenAfter = undefined;
+  state.disconnectTimeout = undefined;
   state.leader = leader;
   state.resetElectionTimer();
 }
 
-/** Takes word from a leader of the sender's term; false when that term is over (the sender is told). */
-export function hearLeader(state: CoreState, from: NodeId, term: Term): boolean {
+/** Records contact from a leader. If its term is stale, sends a rejection and returns false. */
+export function acceptLeader(state: CoreState, from: NodeId, term: Term): boolean {
   if (term < state.term) {
-    // Raft paper §5.1; it also frees a server whose term ran ahead while it was cut off. Thesis §9.6.
+    // Raft paper §5.1. This also lets a server rejoin after its term ran ahead during a partition
+    // (thesis §9.6).
     state.out.sendPersisted(from, { kind: "append-reject", term: state.term, prevIndex: ZERO, conflictIndex: ZERO, conflictTerm: NO_TERM });
     return false;
   }
@@ -34,8 +35,8 @@ export function hearLeader(state: CoreState, from: NodeId, term: Term): boolean 
   if (state.role !== "follower") becomeFollower(state, term, from);
   assert(state.leader === undefined || state.leader === from, "a term has one leader");
   state.leader = from;
-  state.silence = 0;
+  state.ticksSinceLeaderContact = 0;
   state.electionElapsed = 0;
-  state.brokenAfter = undefined;
+  state.disconnectTimeout = undefined;
   return true;
 }

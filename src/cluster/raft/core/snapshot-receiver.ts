@@ -1,51 +1,55 @@
 import type { NodeId } from "../../../lib/util/ids.ts";
 import type { SnapshotChunk } from "./messages.ts";
-import type { CoreState, Receiving } from "./state.ts";
+import type { CoreState, ReceivingSnapshot } from "./state.ts";
 import type { SnapshotMeta } from "./types.ts";
 
-/** Raft paper §7; the caller has taken the leader's word. */
+/**
+ * Handles a snapshot chunk (Raft paper §7). The caller must already have accepted the sender as
+ * leader.
+ */
 export function handleChunk(state: CoreState, from: NodeId, chunk: SnapshotChunk): void {
   const { meta } = chunk;
   if (meta.index <= state.commit || state.log.termAt(meta.index) === meta.term) {
-    // It is here already (figure 13, step 6): what a snapshot holds is committed.
+    // The log already covers the snapshot (figure 13, step 6), and a snapshot contains only
+    // committed entries.
     if (meta.index > state.commit) state.commit = meta.index;
     state.out.sendPersisted(from, { kind: "append-ok", term: state.term, match: meta.index });
     return;
   }
-  const receiving = sameSnapshot(state.receiving, from, chunk) ? state.receiving : begin(state, from, chunk);
-  if (receiving === undefined || chunk.offset !== receiving.taken || receiving.complete) {
+  const receiving = sameSnapshot(state.receiving, from, chunk) ? state.receiving : startReceiving(state, from, chunk);
+  if (receiving === undefined || chunk.offset !== receiving.accepted || receiving.complete) {
     acknowledge(state, from, meta, receiving?.written ?? 0);
     return;
   }
-  receiving.taken += chunk.data.length;
-  receiving.complete = receiving.taken === receiving.sizeBytes;
+  receiving.accepted += chunk.data.length;
+  receiving.complete = receiving.accepted === receiving.sizeBytes;
   const { sizeBytes, offset, data } = chunk;
   if (data.length > 0 || receiving.complete) state.out.push({ kind: "receive-chunk", meta, sizeBytes, offset, data, last: receiving.complete });
   else acknowledge(state, from, meta, receiving.written);
 }
 
-function sameSnapshot(receiving: Receiving | undefined, from: NodeId, { meta, sizeBytes }: SnapshotChunk): boolean {
+function sameSnapshot(receiving: ReceivingSnapshot | undefined, from: NodeId, { meta, sizeBytes }: SnapshotChunk): boolean {
   if (receiving === undefined) return false;
   return receiving.from === from && receiving.meta.index === meta.index && receiving.meta.term === meta.term && receiving.sizeBytes === sizeBytes;
 }
 
-/** A new one begins at its beginning, and not while a whole one is being restored. */
-function begin(state: CoreState, from: NodeId, { meta, sizeBytes, offset }: SnapshotChunk): Receiving | undefined {
+/** Starts receiving a new snapshot. Requires offset 0 and no restore in progress. */
+function startReceiving(state: CoreState, from: NodeId, { meta, sizeBytes, offset }: SnapshotChunk): ReceivingSnapshot | undefined {
   const { receiving } = state;
   if (offset !== 0 || receiving?.complete === true) return undefined;
-  state.receiving = { from, meta, sizeBytes, taken: 0, written: 0, complete: false };
+  state.receiving = { from, meta, sizeBytes, accepted: 0, written: 0, complete: false };
   return state.receiving;
 }
 
 export function chunkWritten(state: CoreState, index: number, offset: number): void {
   const { receiving } = state;
-  if (receiving === undefined || receiving.meta.index !== index || offset > receiving.taken) return;
+  if (receiving === undefined || receiving.meta.index !== index || offset > receiving.accepted) return;
   receiving.written = offset;
   acknowledge(state, receiving.from, receiving.meta, offset);
 }
 
-/** The state machine is at the snapshot now; so is the log. */
-export function installed(state: CoreState, meta: SnapshotMeta, sizeBytes: number): void {
+/** Updates the log and configuration after a snapshot has been restored. */
+export function handleSnapshotInstalled(state: CoreState, meta: SnapshotMeta, sizeBytes: number): void {
   const from = state.receiving?.from;
   state.receiving = undefined;
   if (state.snapshot === undefined || state.snapshot.meta.index < meta.index) state.snapshot = { meta, sizeBytes };

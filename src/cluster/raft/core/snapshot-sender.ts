@@ -5,16 +5,18 @@ import type { SnapshotAck } from "./messages.ts";
 import type { Progress } from "./progress.ts";
 import type { CoreState } from "./state.ts";
 
-/** Raft paper §7: the log no longer holds what this peer lacks. */
+/**
+ * Starts sending a snapshot to a peer whose missing entries have been compacted (Raft paper §7).
+ */
 export function startSending(state: CoreState, peer: Progress): void {
   const { snapshot } = state;
-  assert(snapshot !== undefined, "what is not in the log is in a snapshot");
+  assert(snapshot !== undefined, "compacted entries are covered by a snapshot");
   peer.toSnapshot({ meta: snapshot.meta, sizeBytes: snapshot.sizeBytes, acked: 0, sent: 0, progressAt: state.ticks });
-  if (snapshot.sizeBytes === 0) ask(state, peer);
+  if (snapshot.sizeBytes === 0) requestOffset(state, peer);
   else sendChunks(state, peer);
 }
 
-/** Keeps one window of chunks on its way. */
+/** Sends chunks until the flow control window is full. */
 export function sendChunks(state: CoreState, peer: Progress): void {
   const { sending } = peer;
   if (sending === undefined) return;
@@ -25,7 +27,10 @@ export function sendChunks(state: CoreState, peer: Progress): void {
   }
 }
 
-/** The peer has written so far. Lower than before: it lost what it had, and gets it again. */
+/**
+ * Handles a snapshot ack. An offset lower than before means that the peer lost data, which is
+ * resent.
+ */
 export function handleSnapshotAck(state: CoreState, peer: Progress, ack: SnapshotAck): void {
   const { sending } = peer;
   if (sending === undefined || sending.meta.index !== ack.index || ack.offset > sending.sizeBytes) return;
@@ -33,47 +38,52 @@ export function handleSnapshotAck(state: CoreState, peer: Progress, ack: Snapsho
   if (ack.offset < sending.acked) sending.sent = ack.offset;
   sending.acked = ack.offset;
   sending.progressAt = state.ticks;
-  if (superseded(state, peer)) startSending(state, peer);
+  if (isSuperseded(state, peer)) startSending(state, peer);
   else if (ack.failed) {
-    // It could not write or restore it: `checkSending` begins again after an election timeout, not at once.
+    // The peer failed to write or restore it. Delay the retry in `checkSending` by an election
+    // timeout.
     sending.progressAt = state.ticks + state.timing.electionTicks;
     sending.sent = ack.offset;
   } else sendChunks(state, peer);
 }
 
-/** The peer is there, but nothing moves: sends again from where it is, or asks where that is. */
+/**
+ * Restarts a stalled transfer from the last acknowledged offset, or requests the peer's offset if
+ * all was sent.
+ */
 export function checkSending(state: CoreState, peer: Progress): void {
   const { sending } = peer;
   if (sending === undefined || state.ticks - sending.progressAt < state.timing.withholdTicks) return;
   sending.progressAt = state.ticks;
   sending.sent = sending.acked;
-  if (superseded(state, peer)) startSending(state, peer);
-  else if (sending.acked === sending.sizeBytes) ask(state, peer);
+  if (isSuperseded(state, peer)) startSending(state, peer);
+  else if (sending.acked === sending.sizeBytes) requestOffset(state, peer);
   else sendChunks(state, peer);
 }
 
 /**
- * A newer snapshot takes the place of an unfinished one only when the log behind the old one is gone. While a peer receives, that log
- * is kept (see `compactionLimit`), so a busy cluster does not send one snapshot after another and never end.
+ * Returns whether to abandon a transfer for a newer snapshot, which happens only if the entries
+ * after the old one were compacted. `compactionLimit` normally retains them so that transfers
+ * finish on a busy cluster.
  */
-function superseded(state: CoreState, peer: Progress): boolean {
+function isSuperseded(state: CoreState, peer: Progress): boolean {
   const { sending } = peer;
   if (sending === undefined || state.snapshot === undefined) return false;
   return state.snapshot.meta.index > sending.meta.index && state.log.termAt(sending.meta.index) === undefined;
 }
 
-/** The snapshot's file is gone: begin with the newest. */
+/** Handles a missing snapshot file by restarting with the latest snapshot. */
 export function snapshotMissing(state: CoreState, peer: Progress, index: number): void {
   const { sending } = peer;
   if (sending === undefined || sending.meta.index !== index) return;
   if (state.snapshot !== undefined && state.snapshot.meta.index > index) startSending(state, peer);
   else {
     peer.toProbe(asIndex(peer.match + 1));
-    peer.pausedAt = state.time; // until it answers a heartbeat
+    peer.pausedAt = state.time; // until it acknowledges a heartbeat
   }
 }
 
-function ask(state: CoreState, peer: Progress): void {
+function requestOffset(state: CoreState, peer: Progress): void {
   if (peer.sending !== undefined) pushChunk(state, peer, peer.sending.acked, 0);
 }
 

@@ -14,18 +14,21 @@ export interface StoredSnapshot {
 }
 
 /** An incoming snapshot. */
-export interface Receiving {
+export interface ReceivingSnapshot {
   readonly from: NodeId;
   readonly meta: SnapshotMeta;
   readonly sizeBytes: number;
-  /** Bytes taken in order, and bytes that are written. */
-  taken: number;
+  /** Bytes accepted in order so far. `written` counts those on disk. */
+  accepted: number;
   written: number;
-  /** All of it was taken: it is being written to its end and restored. */
+  /** Whether all chunks were accepted and the snapshot is being written and restored. */
   complete: boolean;
 }
 
-/** What all rules of the core share: raft paper, figure 2, and the clocks counted in ticks. The rules live beside it, one file each. */
+/**
+ * State shared by all parts of the Raft core: the variables in figure 2 of the Raft paper, plus
+ * tick-based timers.
+ */
 export class CoreState {
   readonly id: NodeId;
   readonly timing: RaftTiming;
@@ -42,26 +45,29 @@ export class CoreState {
   commit: Index;
   snapshot: StoredSnapshot | undefined;
 
-  /** Ticks, a late one counted once: for elections and the leader's check of its quorum. */
+  /** Counted ticks, where a late tick counts once. Used for elections and CheckQuorum. */
   ticks = 0;
-  /** Ticks by the clock, late ones in full: for the lease. */
+  /** Real elapsed ticks, including stalls. Used for the lease. */
   time = 0;
   electionElapsed = 0;
   electionTimeout = 0;
-  /** Counted ticks since a leader was last heard. Below `withholdTicks` no vote is given. */
-  silence: number;
-  /** Set when the connection to the leader broke: the silence after which an election may begin. */
-  brokenAfter: number | undefined;
-  /** `sent` of the newest heartbeat of this term's leader. */
-  heardSent = -1;
+  /**
+   * Counted ticks since the last leader contact. Votes are refused while this is below
+   * `withholdTicks`.
+   */
+  ticksSinceLeaderContact: number;
+  /** Shortened election timeout, set when the connection to the leader breaks. */
+  disconnectTimeout: number | undefined;
+  /** The `sent` time of the latest heartbeat received in this term. */
+  lastHeartbeatSent = -1;
 
-  /** Of a candidate or pre-candidate. */
+  /** Set only on a candidate or pre-candidate. */
   votes: Votes | undefined;
-  /** Of a leader, and only of a leader. */
+  /** Set only on the leader. */
   lead: Leadership | undefined;
-  /** A snapshot that comes in. */
-  receiving: Receiving | undefined;
-  /** Resigned: does nothing any more. */
+  /** The snapshot currently being received. */
+  receiving: ReceivingSnapshot | undefined;
+  /** Set after resigning. All further events are ignored. */
   halted = false;
 
   constructor(options: RaftCoreOptions) {
@@ -74,15 +80,16 @@ export class CoreState {
     this.votedFor = stored.hardState.votedFor;
     const meta = stored.snapshot?.meta;
     const { entries } = stored;
-    assert(fittingEntries(entries, meta).length === entries.length, "the log fits the snapshot");
+    assert(entriesConsistentWithSnapshot(entries, meta).length === entries.length, "the log fits the snapshot");
     this.log = new EntryLog(entries, meta);
     this.configs = new ConfigurationHistory(meta, entries);
     this.out = new Outbox(this.log.lastIndex);
     if (meta !== undefined) this.out.stableAt(meta.index);
     this.snapshot = stored.snapshot;
     this.commit = meta?.index ?? asIndex(0);
-    // Before a crash it may have confirmed a leader's lease: it withholds its vote as if it had just heard that leader.
-    this.silence = this.log.lastIndex > 0 && !this.soleVoter ? 0 : this.timing.withholdTicks;
+    // This server may have confirmed a lease before it crashed, so it withholds its vote as if it
+    // had just heard from the leader.
+    this.ticksSinceLeaderContact = this.log.lastIndex > 0 && !this.soleVoter ? 0 : this.timing.withholdTicks;
     this.resetElectionTimer();
   }
 
@@ -95,8 +102,9 @@ export class CoreState {
   }
 
   /**
-   * Thesis §4.2.2: who is no voter by a configuration that is not committed may still have to win an election, since nobody else
-   * has that entry; its own vote does not count then.
+   * Whether this server may start an election. A server removed by an uncommitted configuration may
+   * still need to win, because it may hold the only copy of that entry. Its own vote does not count
+   * then (thesis §4.2.2).
    */
   get mayCampaign(): boolean {
     return this.isVoter || (this.configs.currentIndex > this.commit && isVoter(this.configs.previous, this.id));
@@ -106,20 +114,23 @@ export class CoreState {
     return this.isVoter && countVoters(this.configs.current) === 1;
   }
 
-  /** Whether some leader's lease may run: no vote for anybody then. Thesis §6.4.1, §4.2.3. */
+  /** Whether votes must be refused because a leader lease may be valid (thesis §6.4.1, §4.2.3). */
   get withholding(): boolean {
-    return this.role === "leader" || this.silence < this.timing.withholdTicks;
+    return this.role === "leader" || this.ticksSinceLeaderContact < this.timing.withholdTicks;
   }
 
-  /** Raft paper §5.2: a fresh random timeout for every round. */
+  /** Resets the election timer with a new random timeout (Raft paper §5.2). */
   resetElectionTimer(): void {
     this.electionElapsed = 0;
     this.electionTimeout = this.timing.electionTicks + this.random(this.timing.electionTicks);
   }
 }
 
-/** The entries, or none: a log that ends before the snapshot or disagrees with it is of no use (the crash came between the two). */
-export function fittingEntries(entries: readonly Entry[], snapshot: SnapshotMeta | undefined): readonly Entry[] {
+/**
+ * Returns the entries if they are consistent with the snapshot, otherwise none. A crash during
+ * snapshot installation can leave a log that ends before the snapshot or conflicts with it.
+ */
+export function entriesConsistentWithSnapshot(entries: readonly Entry[], snapshot: SnapshotMeta | undefined): readonly Entry[] {
   const first = entries[0];
   const last = entries[entries.length - 1];
   if (snapshot === undefined || first === undefined || last === undefined) return entries;

@@ -4,7 +4,10 @@ import { ignoresElection } from "./election.ts";
 import type { RaftMessage } from "./messages.ts";
 import type { CoreState } from "./state.ts";
 
-/** Whether a message with a higher term is looked at at all: removed servers, and strangers, cannot disturb the others. Thesis §4.2.3. */
+/**
+ * Returns whether to process a message with a higher term. Prevents removed and unknown servers
+ * from disrupting the cluster (thesis §4.2.3).
+ */
 export function mayRaiseTerm(state: CoreState, from: NodeId, message: RaftMessage): boolean {
   switch (message.kind) {
     case "vote-request":
@@ -13,7 +16,8 @@ export function mayRaiseTerm(state: CoreState, from: NodeId, message: RaftMessag
     case "heartbeat":
     case "commit":
     case "snapshot":
-      return true; // A leader of a later term, perhaps of a configuration that has not arrived here.
+      // The leader may belong to a configuration that this server has not received yet.
+      return true;
     case "timeout-now":
       return false;
     case "vote-response":
@@ -27,7 +31,7 @@ export function mayRaiseTerm(state: CoreState, from: NodeId, message: RaftMessag
   }
 }
 
-/** A pre-vote asks about a term, and a granted one answers about it; neither is the sender's. */
+/** Returns false for pre-vote requests and granted pre-votes, whose term is only proposed. */
 export function raisesTerm(message: RaftMessage): boolean {
   if (message.kind === "vote-request") return !message.pre;
   return !(message.kind === "vote-response" && message.pre && message.granted);

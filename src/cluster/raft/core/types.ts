@@ -1,6 +1,6 @@
 import type { Index, NodeId, Term } from "../../../lib/util/ids.ts";
 
-/** What one place of the log holds. `command` is for the state machine; the others are raft's own. */
+/** A log entry. Only `command` entries are applied to the state machine. */
 export type Entry =
   | { readonly kind: "command"; readonly term: Term; readonly index: Index; readonly data: Uint8Array }
   /** Appended by a new leader, so that entries of older terms commit. Raft paper §8. */
@@ -10,11 +10,11 @@ export type Entry =
 
 export interface ServerEntry {
   readonly id: NodeId;
-  /** `ip:port` of its RPC listener: where it was last known, never who it is. */
+  /** Last known `ip:port` of its RPC listener. Never used as its identity. */
   readonly address: string;
-  /** Learners get the log and do not vote. Thesis §4.2.1. */
+  /** Learners receive the log but do not vote (thesis §4.2.1). */
   readonly suffrage: "voter" | "learner";
-  /** For people: the node's name. */
+  /** The node name, for display only. */
   readonly name: string;
 }
 
@@ -23,28 +23,33 @@ export interface Configuration {
   readonly servers: readonly ServerEntry[];
 }
 
-/** What must be on stable storage before a server answers in a term. Raft paper, figure 2. */
+/** State that must be persisted before responding to RPCs (Raft paper, figure 2). */
 export interface HardState {
   readonly term: Term;
   readonly votedFor: NodeId | undefined;
 }
 
-/** What a snapshot stands for: everything up to `index`, whose entry had `term`, and the configuration as of there. */
+/** Snapshot metadata: the last included index and term, and the configuration at that index. */
 export interface SnapshotMeta {
   readonly index: Index;
   readonly term: Term;
   readonly configuration: Configuration;
-  /** The index of the entry that made `configuration`. */
+  /** Index of the entry that introduced `configuration`. */
   readonly configurationIndex: Index;
 }
 
 export type Role = "follower" | "pre-candidate" | "candidate" | "leader";
 
-/** One change of membership; at most one is under way at a time. Thesis §4.1. */
+/** A single-server membership change. Only one may be in progress (thesis §4.1). */
 export type MembershipChange =
-  /** Adds a learner, or alters the address or name of a server that is there (its suffrage stays). */
+  /**
+   * Adds a learner, or updates an existing server's address or name without changing its suffrage.
+   */
   | { readonly kind: "add-learner"; readonly id: NodeId; readonly address: string; readonly name: string }
-  /** Lets a learner vote; refused with code `conflict` while it is further behind than one election timeout's worth. */
+  /**
+   * Promotes a learner to voter. Rejected with `conflict` if it lags by more than one election
+   * timeout.
+   */
   | { readonly kind: "promote"; readonly id: NodeId }
   | { readonly kind: "demote"; readonly id: NodeId }
   | { readonly kind: "remove"; readonly id: NodeId };

@@ -3,11 +3,13 @@ import { countVoters, isVoter } from "./membership.ts";
 import { type Tally, tally } from "./quorum.ts";
 import type { Configuration } from "./types.ts";
 
-/** The answers to one round of an election. Raft paper §5.2. */
+/** The votes received in one election round (Raft paper §5.2). */
 export class Votes {
   readonly #granted = new Set<NodeId>();
   readonly #refused = new Set<NodeId>();
-  /** The write that makes the vote for oneself durable; it counts once that is done. */
+  /**
+   * Sequence number of the write that persists this server's own vote, which counts only afterward.
+   */
   readonly ownSequence: number | undefined;
 
   constructor(ownSequence: number | undefined) {
@@ -18,7 +20,7 @@ export class Votes {
     (granted ? this.#granted : this.#refused).add(from);
   }
 
-  /** Votes of those who do not vote in this configuration are not counted. */
+  /** Returns the election result, counting only voters in `configuration`. */
   tally(configuration: Configuration): Tally {
     return tally(countVoters(configuration), count(this.#granted, configuration), count(this.#refused, configuration));
   }

@@ -1,7 +1,7 @@
 import type { AccessPort } from "../../../api/consul/index.ts";
 import { type Clock, pause } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { ALLOW_ALL, type Authorizer, authorizerFor, authorizerOf, DENY_ALL, withRefusal } from "../../../model/acl/index.ts";
+import { ALLOW_ALL, type Authorizer, createAuthorizerFromGrants, createAuthorizer, DENY_ALL, withDenialDetail } from "../../../model/acl/index.ts";
 import type { Backend } from "../../../model/index.ts";
 import type { AccessConfig } from "../../config/index.ts";
 import { MAX_KNOWN_TOKENS, OWN_TOKEN_WAIT_MS } from "../limits.ts";
@@ -38,7 +38,7 @@ export class AgentAccess implements AccessPort, HostAccess {
   constructor(options: AgentAccessOptions) {
     this.#with = options;
     // Consul docs, `acl.tokens.agent_master`: the agent itself, and to see all nodes.
-    this.#master = authorizerOf(
+    this.#master = createAuthorizer(
       [
         {
           named: [
@@ -51,7 +51,7 @@ export class AgentAccess implements AccessPort, HostAccess {
       "deny",
       { needsHost: options.config.enableHostPolicy },
     );
-    this.#unknownOwn = authorizerOf([], "deny", { needsHost: options.config.enableHostPolicy });
+    this.#unknownOwn = createAuthorizer([], "deny", { needsHost: options.config.enableHostPolicy });
   }
 
   async authorizer(given: string): Promise<Authorizer> {
@@ -73,17 +73,17 @@ export class AgentAccess implements AccessPort, HostAccess {
 
   async checkHost(given: string, access: "read" | "write"): Promise<void> {
     const may = given === "" ? await this.#own() : await this.authorizer(given);
-    withRefusal(may, () => {
-      if (!may.allowsWhole("host", access)) throw new KvorumError("permission-denied", "Permission denied");
+    withDenialDetail(may, () => {
+      if (!may.allowsGlobal("host", access)) throw new KvorumError("permission-denied", "Permission denied");
     });
   }
 
   async checkSwarm(given: string, action: "events" | "membership"): Promise<void> {
     const may = given === "" ? await this.#own() : await this.authorizer(given);
     // A worker's own token has only a node identity, and `docker swarm leave` has to work for whoever controls its engine.
-    const managesNode = (given === "" && may.allowsWhole("host", "write")) || may.allows("agent", this.#with.nodeName, "write");
-    withRefusal(may, () => {
-      const isAllowed = action === "events" ? may.allowsWhole("operator", "read") : managesNode || may.allowsWhole("operator", "write");
+    const managesNode = (given === "" && may.allowsGlobal("host", "write")) || may.allows("agent", this.#with.nodeName, "write");
+    withDenialDetail(may, () => {
+      const isAllowed = action === "events" ? may.allowsGlobal("operator", "read") : managesNode || may.allowsGlobal("operator", "write");
       if (!isAllowed) throw new KvorumError("permission-denied", "Permission denied");
     });
   }
@@ -128,7 +128,7 @@ export class AgentAccess implements AccessPort, HostAccess {
     const options = { datacenter: "", token, consistency, maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" } as const;
     const { value } = await backend.call("Acl.Resolve", { datacenter, options });
     if (this.#known.size >= MAX_KNOWN_TOKENS) this.#known.clear();
-    const may = authorizerFor(value, config.defaultPolicy, { needsHost: config.enableHostPolicy });
+    const may = createAuthorizerFromGrants(value, config.defaultPolicy, { needsHost: config.enableHostPolicy });
     this.#known.set(token, { at: clock.now(), expiresAt: value.expiresAt, may });
     return may;
   }

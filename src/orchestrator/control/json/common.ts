@@ -7,17 +7,17 @@ interface Versioned {
   readonly updatedAt: number;
 }
 
-/** What each object of the cluster begins with. */
+/** Returns the metadata fields common to all Swarm objects. */
 export function metaJson({ id, modifyIndex, createdAt, updatedAt }: Versioned): Readonly<Record<string, unknown>> {
   return { ID: id, Version: { Index: modifyIndex }, CreatedAt: goJsonTime(createdAt), UpdatedAt: goJsonTime(updatedAt) };
 }
 
-/** Go leaves out lists that are empty. */
-export function listed<T>(name: string, values: readonly T[]): Readonly<Record<string, readonly T[]>> {
+/** Returns an object with the named list, omitted if empty like Go's `omitempty`. */
+export function omitEmptyList<T>(name: string, values: readonly T[]): Readonly<Record<string, readonly T[]>> {
   return values.length === 0 ? {} : { [name]: values };
 }
 
-/** Go leaves out what is zero. */
-export function filledIn(members: Readonly<Record<string, string | number | boolean | undefined>>): Readonly<Record<string, unknown>> {
-  return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined && value !== "" && value !== 0 && value !== false));
+/** Omits fields with zero values, like Go's `omitempty`. */
+export function omitZeroValues(fields: Readonly<Record<string, string | number | boolean | undefined>>): Readonly<Record<string, unknown>> {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined && value !== "" && value !== 0 && value !== false));
 }

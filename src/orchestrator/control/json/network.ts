@@ -1,12 +1,12 @@
 import { goJsonTime } from "../../../lib/platform/index.ts";
 import type { NetworkIpam, NetworkRow } from "../../../model/index.ts";
-import { filledIn, listed, metaJson } from "./common.ts";
+import { omitZeroValues, omitEmptyList, metaJson } from "./common.ts";
 
-/** A network as `GET /networks/{id}` gives it. What the allocator has not given yet is empty. */
+/** Serializes a network for `GET /networks/{id}`. Fields that are not yet allocated are empty. */
 export function networkJson(row: NetworkRow): Readonly<Record<string, unknown>> {
   const { spec, ipam, driverOptions } = row;
   const allocated = ipam.Config.length > 0 || Object.keys(driverOptions).length > 0;
-  // other drivers give each engine a network of its own, with addresses of its own
+  // With other drivers, each engine has its own network and assigns its own addresses.
   const isLocal = spec.Driver !== "overlay" && spec.Driver !== "";
   return {
     Name: spec.Name,
@@ -27,7 +27,7 @@ export function networkJson(row: NetworkRow): Readonly<Record<string, unknown>> 
   };
 }
 
-/** The same in the words of SwarmKit, as a task's attachments have it. */
+/** Serializes a network in SwarmKit's format, as used in a task's network attachments. */
 export function attachedNetworkJson(row: NetworkRow): Readonly<Record<string, unknown>> {
   const { spec, ipam, driverOptions } = row;
   return {
@@ -35,17 +35,17 @@ export function attachedNetworkJson(row: NetworkRow): Readonly<Record<string, un
     Spec: {
       Name: spec.Name,
       Labels: spec.Labels,
-      DriverConfiguration: { ...filledIn({ Name: spec.Driver }), ...(Object.keys(spec.Options).length === 0 ? {} : { Options: spec.Options }) },
-      ...filledIn({ IPv6Enabled: spec.EnableIPv6, Internal: spec.Internal, Attachable: spec.Attachable, Ingress: spec.Ingress }),
+      DriverConfiguration: { ...omitZeroValues({ Name: spec.Driver }), ...(Object.keys(spec.Options).length === 0 ? {} : { Options: spec.Options }) },
+      ...omitZeroValues({ IPv6Enabled: spec.EnableIPv6, Internal: spec.Internal, Attachable: spec.Attachable, Ingress: spec.Ingress }),
       ...(spec.IPAM === undefined ? {} : { IPAMOptions: ipamJson(spec.IPAM) }),
       Scope: "swarm",
     },
-    DriverState: { ...filledIn({ Name: spec.Driver }), ...(Object.keys(driverOptions).length === 0 ? {} : { Options: driverOptions }) },
+    DriverState: { ...omitZeroValues({ Name: spec.Driver }), ...(Object.keys(driverOptions).length === 0 ? {} : { Options: driverOptions }) },
     IPAMOptions: ipamJson(ipam),
   };
 }
 
 function ipamJson({ Driver, Options, Config }: NetworkIpam): Readonly<Record<string, unknown>> {
-  const configs = Config.map(({ Subnet, IPRange, Gateway }) => filledIn({ Subnet, Range: IPRange, Gateway }));
-  return { Driver: { ...filledIn({ Name: Driver }), ...(Options === undefined ? {} : { Options }) }, ...listed("Configs", configs) };
+  const configs = Config.map(({ Subnet, IPRange, Gateway }) => omitZeroValues({ Subnet, Range: IPRange, Gateway }));
+  return { Driver: { ...omitZeroValues({ Name: Driver }), ...(Options === undefined ? {} : { Options }) }, ...omitEmptyList("Configs", configs) };
 }

@@ -1,22 +1,22 @@
 import { goJsonTime } from "../../../lib/platform/index.ts";
 import type { ServiceRow, ServiceSpec, TaskSpec, UpdateStatus } from "../../../model/index.ts";
-import { filledIn, listed, metaJson } from "./common.ts";
+import { omitZeroValues, omitEmptyList, metaJson } from "./common.ts";
 
-/** A service as `GET /services/{id}` gives it. */
+/** Serializes a service for `GET /services/{id}`. */
 export function serviceJson(row: ServiceRow): Readonly<Record<string, unknown>> {
   const { spec, previousSpec, endpoint, updateStatus, job } = row;
-  const virtualIps = endpoint.virtualIps.map(({ networkId, address }) => filledIn({ NetworkID: networkId, Addr: address }));
+  const virtualIps = endpoint.virtualIps.map(({ networkId, address }) => omitZeroValues({ NetworkID: networkId, Addr: address }));
   return {
     ...metaJson(row),
     Spec: specJson(spec),
     ...(previousSpec === undefined ? {} : { PreviousSpec: specJson(previousSpec) }),
-    Endpoint: { Spec: endpoint.spec, ...listed("Ports", endpoint.ports), ...listed("VirtualIPs", virtualIps) },
+    Endpoint: { Spec: endpoint.spec, ...omitEmptyList("Ports", endpoint.ports), ...omitEmptyList("VirtualIPs", virtualIps) },
     ...(updateStatus === undefined ? {} : { UpdateStatus: updateStatusJson(updateStatus) }),
-    ...(job === undefined ? {} : { JobStatus: { JobIteration: filledIn({ Index: job.iteration }), LastExecution: goJsonTime(job.startedAt) } }),
+    ...(job === undefined ? {} : { JobStatus: { JobIteration: omitZeroValues({ Index: job.iteration }), LastExecution: goJsonTime(job.startedAt) } }),
   };
 }
 
-/** Earlier specifications, the newest first, with the numbers they are returned to by. */
+/** Serializes previous specs, newest first, with the version numbers used for rollback. */
 export function versionsJson({ versions }: ServiceRow): readonly Readonly<Record<string, unknown>>[] {
   return versions.map(({ number, at, spec }) => ({ Number: number, ReplacedAt: goJsonTime(at), Spec: specJson(spec) }));
 }
@@ -25,7 +25,7 @@ function specJson(spec: ServiceSpec): ServiceSpec {
   return { ...spec, TaskTemplate: taskSpecJson(spec.TaskTemplate) };
 }
 
-/** Nobody is shown the credentials of a registry. */
+/** Serializes a task spec without its registry credentials. */
 export function taskSpecJson(spec: TaskSpec): TaskSpec {
   if (spec.ContainerSpec?.PullOptions === undefined) return spec;
   const { PullOptions: _, ...container } = spec.ContainerSpec;
@@ -37,6 +37,6 @@ function updateStatusJson({ state, startedAt, completedAt, message }: UpdateStat
     State: state,
     StartedAt: goJsonTime(startedAt),
     ...(completedAt === undefined ? {} : { CompletedAt: goJsonTime(completedAt) }),
-    ...filledIn({ Message: message }),
+    ...omitZeroValues({ Message: message }),
   };
 }

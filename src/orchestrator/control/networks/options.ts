@@ -1,9 +1,9 @@
 import { MTU_RANGE, OVERLAY_OPTIONS, parseMtuOption } from "../../../model/index.ts";
-import { invalid } from "../fault.ts";
+import { invalid } from "../errors.ts";
 import type { networkCreate } from "../shapes/objects.ts";
-import type { Read } from "../shapes/shape.ts";
+import type { Decoded } from "../shapes/go-schema.ts";
 
-type NetworkRequest = Read<typeof networkCreate>;
+type NetworkRequest = Decoded<typeof networkCreate>;
 
 /** IPv6 needs an MTU of 1280 inside the network; VXLAN and WireGuard add at most 150 bytes. */
 const MIN_IPV6_MTU = { plain: 1_350, encrypted: 1_430 };

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import type { NetworkRow, NodeRow, TaskRow } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
 import { hasEnded } from "../../plan/index.ts";
-import { rowsOf, taskName } from "../references.ts";
+import { listRows, taskName } from "../references.ts";
 
 interface ServiceOnNetwork {
   readonly VIP: string;
@@ -11,9 +11,9 @@ interface ServiceOnNetwork {
   readonly Tasks: readonly { readonly Name: string; readonly EndpointID: string; readonly EndpointIP: string; readonly Info: { readonly "Host IP": string } }[];
 }
 
-/** The nodes that have a network since tasks there use it, and, where asked for, the services on it by their names. */
+/** Lists the nodes that run tasks on a network and, if `verbose` is set, its services by name. */
 export function peersJson(view: SwarmView, network: NetworkRow, verbose: boolean): Readonly<Record<string, unknown>> {
-  const tasks = rowsOf(view.tasks).filter((task) => task.nodeId !== "" && !hasEnded(task) && addressOn(network, task) !== undefined);
+  const tasks = listRows(view.tasks).filter((task) => task.nodeId !== "" && !hasEnded(task) && getTaskAddress(network, task) !== undefined);
   const nodes = [...new Set(tasks.map(({ nodeId }) => nodeId))].flatMap((id) => view.nodes.get(id) ?? []);
   const peers = { Peers: nodes.map((node) => ({ Name: peerName(node), IP: node.status.address })) };
   if (!verbose) return peers;
@@ -27,15 +27,15 @@ function withTask(view: SwarmView, network: NetworkRow, task: TaskRow, service: 
   const vip = virtualIps.find(({ networkId }) => networkId === network.id)?.address;
   const shown = {
     Name: taskName(task),
-    // known to the engine of its node alone
+    // Only the node's own engine knows the endpoint ID.
     EndpointID: "",
-    EndpointIP: addressOn(network, task) ?? "",
+    EndpointIP: getTaskAddress(network, task) ?? "",
     Info: { "Host IP": view.nodes.get(task.nodeId)?.status.address ?? "" },
   };
   return { VIP: vip === undefined ? "<nil>" : withoutPrefix(vip), Ports: [], LocalLBIndex: 0, Tasks: [...(service?.Tasks ?? []), shown] };
 }
 
-function addressOn({ id }: NetworkRow, { networks }: TaskRow): string | undefined {
+function getTaskAddress({ id }: NetworkRow, { networks }: TaskRow): string | undefined {
   const address = networks.find(({ networkId }) => networkId === id)?.addresses[0];
   return address && withoutPrefix(address);
 }
@@ -44,7 +44,7 @@ function withoutPrefix(address: string): string {
   return address.replace(/\/\d+$/, "");
 }
 
-/** Twelve hexadecimal digits, always the same for a node. */
+/** Returns a stable 12-digit hexadecimal name for a node. */
 function peerName({ id }: NodeRow): string {
   return createHash("sha256").update(id).digest("hex").slice(0, 12);
 }

@@ -14,17 +14,20 @@ import {
   type UpdateConfig,
 } from "../../../model/index.ts";
 import { parseConstraint } from "../../plan/index.ts";
-import { invalid, refusal } from "../fault.ts";
+import { invalid, rpcError } from "../errors.ts";
 import { checkDnsName } from "../names.ts";
 import { isImageReference } from "./image.ts";
 
 const MIN_NANO_CPUS = 1e6;
 const MIN_MEMORY = 4 * 1024 * 1024;
 const MIN_HEALTH_NS = 1e6;
-/** Numbers from here on are what clients write for negative ones: Go's int64 in a uint64. */
-const NEGATIVE = 2 ** 63;
+/** Values at or above this are negative Go int64 values that a client cast to uint64. */
+const MIN_WRAPPED_NEGATIVE = 2 ** 63;
 
-/** What SwarmKit refuses in a specification by itself, whatever else the cluster has; in its order. */
+/**
+ * Validates a service spec on its own, without cluster state. The checks run in the same order as
+ * SwarmKit's.
+ */
 export function checkServiceSpec(spec: ServiceSpec): void {
   checkDnsName(spec.Name);
   checkTask(spec.TaskTemplate);
@@ -47,7 +50,7 @@ function checkTask({ Resources, RestartPolicy, Placement, ContainerSpec }: TaskS
   if (RestartPolicy !== undefined) checkRestart(RestartPolicy);
   for (const text of Placement?.Constraints ?? []) {
     const constraint = parseConstraint(text);
-    if ("fault" in constraint) throw refusal("Unknown", constraint.fault);
+    if ("fault" in constraint) throw rpcError("Unknown", constraint.fault);
   }
   if (ContainerSpec === undefined) throw invalid("TaskSpec: missing runtime");
   checkReferences(
@@ -67,12 +70,12 @@ function checkTask({ Resources, RestartPolicy, Placement, ContainerSpec }: TaskS
 }
 
 function checkResources({ NanoCPUs = 0, MemoryBytes = 0 }: Resources): void {
-  if (NanoCPUs !== 0 && NanoCPUs < MIN_NANO_CPUS) throw invalid(`invalid cpu value ${goFloat(NanoCPUs / 1e9)}: Must be at least 0.001`);
+  if (NanoCPUs !== 0 && NanoCPUs < MIN_NANO_CPUS) throw invalid(`invalid cpu value ${formatGoFloat(NanoCPUs / 1e9)}: Must be at least 0.001`);
   if (MemoryBytes !== 0 && MemoryBytes < MIN_MEMORY) throw invalid(`invalid memory value ${MemoryBytes}: Must be at least 4MiB`);
 }
 
-/** Go's `%g`: an exponent below 1e-4, of two digits at least. */
-function goFloat(value: number): string {
+/** Formats a number like Go's `%g`: values below 1e-4 use an exponent of at least two digits. */
+function formatGoFloat(value: number): string {
   if (value === 0 || Math.abs(value) >= 1e-4) return String(value);
   return value.toExponential().replace(/e-(\d)$/, "e-0$1");
 }
@@ -86,41 +89,41 @@ interface Reference {
   readonly id: string;
   readonly name: string;
   readonly target: string | undefined;
-  /** Read by the runtime, not a file. */
+  /** Whether the runtime consumes the config instead of mounting it as a file. */
   readonly runtime?: boolean;
 }
 
-function checkReferences(what: "secret" | "config", references: readonly Reference[]): void {
+function checkReferences(kind: "secret" | "config", references: readonly Reference[]): void {
   const targets = new Map<string, string>();
   for (const { id, name, target, runtime } of references) {
-    if (id === "" || name === "") throw invalid(`malformed ${what} reference`);
+    if (id === "" || name === "") throw invalid(`malformed ${kind} reference`);
     if (runtime === true) continue;
-    if (target === undefined) throw invalid(`malformed ${what} reference, no target provided`);
-    if (target === "") throw invalid(`malformed file ${what} reference, invalid target file name provided`);
+    if (target === undefined) throw invalid(`malformed ${kind} reference, no target provided`);
+    if (target === "") throw invalid(`malformed file ${kind} reference, invalid target file name provided`);
     const other = targets.get(target);
-    if (other !== undefined) throw invalid(`${what} references '${other}' and '${name}' have a conflicting target: '${target}'`);
+    if (other !== undefined) throw invalid(`${kind} references '${other}' and '${name}' have a conflicting target: '${target}'`);
     targets.set(target, name);
   }
 }
 
-/** What templates are tried with: which node and task it will be is not known yet. */
-const ANY_TASK: ExpansionContext = {
+/** Placeholder values for validating templates, since the node and task are not known yet. */
+const PLACEHOLDER_CONTEXT: ExpansionContext = {
   service: { id: "serviceid", name: "name", labels: {} },
   node: { id: "nodeid", hostname: "nodeHostname", architecture: "x86_64", os: "linux" },
   task: { id: "taskid", slot: 1 },
 };
 
-function checkContainer(given: ContainerSpec): void {
-  const { Image, Mounts, Healthcheck } = expanded(given);
+function checkContainer(spec: ContainerSpec): void {
+  const { Image, Mounts, Healthcheck } = expandTemplates(spec);
   if (Image === undefined) throw invalid("ContainerSpec: image reference must be provided");
   if (!isImageReference(Image)) throw invalid(`ContainerSpec: ${goQuote(Image)} is not a valid repository/tag`);
   checkMounts(Mounts ?? []);
   if (Healthcheck !== undefined) checkHealth(Healthcheck);
 }
 
-function expanded(spec: ContainerSpec): ContainerSpec {
+function expandTemplates(spec: ContainerSpec): ContainerSpec {
   try {
-    return expandContainerSpec(spec, ANY_TASK);
+    return expandContainerSpec(spec, PLACEHOLDER_CONTEXT);
   } catch (error) {
     throw invalid(messageOf(error));
   }
@@ -143,9 +146,9 @@ function checkHealth(health: Healthcheck): void {
 }
 
 function checkMode({ Mode: { Replicated, ReplicatedJob } }: ServiceSpec): void {
-  if ((Replicated?.Replicas ?? 0) >= NEGATIVE) throw invalid("Number of replicas must be non-negative");
-  if ((ReplicatedJob?.MaxConcurrent ?? 0) >= NEGATIVE) throw invalid("Maximum concurrent jobs must not be negative");
-  if ((ReplicatedJob?.TotalCompletions ?? 0) >= NEGATIVE) throw invalid("Total completed jobs must not be negative");
+  if ((Replicated?.Replicas ?? 0) >= MIN_WRAPPED_NEGATIVE) throw invalid("Number of replicas must be non-negative");
+  if ((ReplicatedJob?.MaxConcurrent ?? 0) >= MIN_WRAPPED_NEGATIVE) throw invalid("Maximum concurrent jobs must not be negative");
+  if ((ReplicatedJob?.TotalCompletions ?? 0) >= MIN_WRAPPED_NEGATIVE) throw invalid("Total completed jobs must not be negative");
 }
 
 function checkUpdate({ Delay = 0, Monitor = 0, MaxFailureRatio }: UpdateConfig): void {

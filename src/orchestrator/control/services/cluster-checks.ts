@@ -1,35 +1,35 @@
 import { writeJson } from "../../../lib/util/json.ts";
 import type { NetworkAttachmentConfig, ServiceSpec } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
-import { badRequest, failure, invalid, refusal } from "../fault.ts";
+import { badRequest, internalError, invalid, rpcError } from "../errors.ts";
 import { MAX_REPLICAS_PER_NODE, MAX_SPEC_BYTES } from "../limits.ts";
 import { findNetwork } from "../references.ts";
 
-/** Networks by their ids, whatever they were called by. */
+/** Resolves network names in the attachments to network IDs. */
 export function withNetworkIds<A extends readonly NetworkAttachmentConfig[]>(view: SwarmView, attachments: A): readonly NetworkAttachmentConfig[] {
   return attachments.map((attachment) => {
     const name = attachment.Target ?? "";
     const network = findNetwork(view, name);
-    if (network === undefined) throw failure(`network ${name} not found`);
+    if (network === undefined) throw internalError(`network ${name} not found`);
     return { ...attachment, Target: network.id };
   });
 }
 
-/** Refuses a specification for what it is too much of: it would hold up everybody else. */
+/** Rejects a spec whose size or task count is large enough to slow down the whole cluster. */
 export function checkSize(view: SwarmView, spec: ServiceSpec): void {
   const size = Buffer.byteLength(writeJson(spec as never));
   if (size > MAX_SPEC_BYTES)
     throw badRequest(`Specification of service ${spec.Name} has ${size} bytes, at most ${MAX_SPEC_BYTES} are allowed; put files into configs`);
   const { Replicated, ReplicatedJob } = spec.Mode;
-  const wanted = Math.max(Replicated?.Replicas ?? 0, ReplicatedJob?.MaxConcurrent ?? 0, ReplicatedJob?.TotalCompletions ?? 0);
-  const most = MAX_REPLICAS_PER_NODE * Math.max(1, view.nodes.size);
-  if (wanted > most)
+  const requested = Math.max(Replicated?.Replicas ?? 0, ReplicatedJob?.MaxConcurrent ?? 0, ReplicatedJob?.TotalCompletions ?? 0);
+  const maxTasks = MAX_REPLICAS_PER_NODE * Math.max(1, view.nodes.size);
+  if (requested > maxTasks)
     throw badRequest(
-      `Service ${spec.Name} asks for ${wanted} tasks, at most ${most} are allowed on ${view.nodes.size === 1 ? "one node" : `${view.nodes.size} nodes`}`,
+      `Service ${spec.Name} asks for ${requested} tasks, at most ${maxTasks} are allowed on ${view.nodes.size === 1 ? "one node" : `${view.nodes.size} nodes`}`,
     );
 }
 
-/** What SwarmKit refuses because of what else the cluster has, in its order. */
+/** Rejects an explicit attachment to the ingress network, as SwarmKit does. */
 export function checkNetworks(view: SwarmView, spec: ServiceSpec): void {
   for (const { Target = "" } of spec.TaskTemplate.Networks ?? []) {
     const network = view.networks.get(Target);
@@ -40,7 +40,7 @@ export function checkNetworks(view: SwarmView, spec: ServiceSpec): void {
 export function checkIngress(view: SwarmView, spec: ServiceSpec): void {
   if (!(spec.EndpointSpec?.Ports ?? []).some(({ PublishMode }) => PublishMode === "ingress")) return;
   for (const [, network] of view.networks.entries()) if (network.spec.Ingress) return;
-  throw refusal("FailedPrecondition", "service needs ingress network, but no ingress network is present");
+  throw rpcError("FailedPrecondition", "service needs ingress network, but no ingress network is present");
 }
 
 export function checkFiles(view: SwarmView, spec: ServiceSpec): void {
@@ -55,6 +55,6 @@ export function checkFiles(view: SwarmView, spec: ServiceSpec): void {
   );
 }
 
-function missing(what: string, names: readonly string[]): void {
-  if (names.length > 0) throw invalid(`${what}${names.length === 1 ? "" : "s"} not found: ${names.join(", ")}`);
+function missing(kind: string, names: readonly string[]): void {
+  if (names.length > 0) throw invalid(`${kind}${names.length === 1 ? "" : "s"} not found: ${names.join(", ")}`);
 }

@@ -1,54 +1,57 @@
 import type { ConfigReference, ContainerSpec, Mount } from "../../../model/index.ts";
-import { badRequest } from "../fault.ts";
-import type { GivenContainer, GivenMount } from "../shapes/service.ts";
+import { badRequest } from "../errors.ts";
+import type { ContainerSpecInput, MountInput } from "../shapes/service.ts";
 
 const MOUNT_TYPES = ["bind", "volume", "tmpfs", "npipe"];
 const PROPAGATIONS = ["rprivate", "private", "rshared", "shared", "rslave", "slave"];
 const ISOLATIONS = ["process", "hyperv"];
 
-/** What a cluster keeps of a container's specification: words in lower case, defaults where it has some, nothing it has no place for. */
-export function containerSpecOf(given: GivenContainer): ContainerSpec {
-  const { Secrets, Configs, Privileges, Mounts, Isolation, ...same } = given;
+/**
+ * Normalizes a container spec for storage: lowercases enum values, applies defaults and drops
+ * unsupported fields.
+ */
+export function normalizeContainerSpec(input: ContainerSpecInput): ContainerSpec {
+  const { Secrets, Configs, Privileges, Mounts, Isolation, ...rest } = input;
   const isolation = (Isolation ?? "").toLowerCase();
-  const privileges = Privileges === undefined ? undefined : privilegesOf(Privileges);
-  const configs = Configs?.map(configReferenceOf);
+  const privileges = Privileges === undefined ? undefined : normalizePrivileges(Privileges);
+  const configs = Configs?.map(validateConfigReference);
   return {
-    ...same,
+    ...rest,
     ...(privileges === undefined ? {} : { Privileges: privileges }),
-    ...(Mounts === undefined ? {} : { Mounts: Mounts.map(mountOf) }),
-    // a secret without a file has no target; the check of references tells so
+    ...(Mounts === undefined ? {} : { Mounts: Mounts.map(normalizeMount) }),
+    // A secret without a file has no target, which `checkReferences` reports later.
     ...(Secrets === undefined ? {} : { Secrets }),
     ...(configs === undefined ? {} : { Configs: configs }),
     Isolation: ISOLATIONS.includes(isolation) ? isolation : "default",
   };
 }
 
-function mountOf(given: GivenMount): Mount {
-  const { Type, Consistency: _, BindOptions, VolumeOptions, ...same } = given;
-  const type = Type === undefined ? "bind" : wordOf(MOUNT_TYPES, Type, "MountType");
-  const bind = BindOptions === undefined ? undefined : bindOptionsOf(BindOptions);
+function normalizeMount(input: MountInput): Mount {
+  const { Type, Consistency: _, BindOptions, VolumeOptions, ...rest } = input;
+  const type = Type === undefined ? "bind" : parseEnum(MOUNT_TYPES, Type, "MountType");
+  const bind = BindOptions === undefined ? undefined : normalizeBindOptions(BindOptions);
   return {
     Type: type,
-    ...same,
+    ...rest,
     ...(bind === undefined ? {} : { BindOptions: bind }),
     ...(VolumeOptions === undefined ? {} : { VolumeOptions }),
   };
 }
 
-function bindOptionsOf({ Propagation, NonRecursive }: NonNullable<GivenMount["BindOptions"]>): Mount["BindOptions"] | undefined {
+function normalizeBindOptions({ Propagation, NonRecursive }: NonNullable<MountInput["BindOptions"]>): Mount["BindOptions"] | undefined {
   if (Propagation === undefined && NonRecursive !== true) return undefined;
-  const propagation = Propagation === undefined ? "rprivate" : wordOf(PROPAGATIONS, Propagation, "MountPropagation");
+  const propagation = Propagation === undefined ? "rprivate" : parseEnum(PROPAGATIONS, Propagation, "MountPropagation");
   return { Propagation: propagation, ...(NonRecursive === true ? { NonRecursive } : {}) };
 }
 
-function configReferenceOf(given: NonNullable<GivenContainer["Configs"]>[number]): ConfigReference {
-  if (given.Runtime === undefined && given.File === undefined) throw badRequest("invalid Config: either File or Runtime should be set");
-  if (given.Runtime !== undefined && given.File !== undefined) throw badRequest("invalid Config: cannot specify both File and Runtime");
-  return given;
+function validateConfigReference(input: NonNullable<ContainerSpecInput["Configs"]>[number]): ConfigReference {
+  if (input.Runtime === undefined && input.File === undefined) throw badRequest("invalid Config: either File or Runtime should be set");
+  if (input.Runtime !== undefined && input.File !== undefined) throw badRequest("invalid Config: cannot specify both File and Runtime");
+  return input;
 }
 
-/** Both members are printed, `null` where nothing was said. */
-function privilegesOf({ CredentialSpec, SELinuxContext }: NonNullable<GivenContainer["Privileges"]>): unknown {
+/** Validates the privileges and returns both fields, using `null` for an unset one. */
+function normalizePrivileges({ CredentialSpec, SELinuxContext }: NonNullable<ContainerSpecInput["Privileges"]>): unknown {
   if (CredentialSpec !== undefined) {
     const sources = (["Config", "File", "Registry"] as const).filter((source) => CredentialSpec[source] !== "").map((source) => `"${source.toLowerCase()}"`);
     const last = sources.at(-1);
@@ -59,8 +62,8 @@ function privilegesOf({ CredentialSpec, SELinuxContext }: NonNullable<GivenConta
   return { CredentialSpec: CredentialSpec ?? null, SELinuxContext: SELinuxContext ?? null };
 }
 
-function wordOf(words: readonly string[], given: string, what: string): string {
-  const word = given.toLowerCase();
-  if (!words.includes(word)) throw badRequest(`invalid ${what}: "${given}"`);
+function parseEnum(words: readonly string[], input: string, what: string): string {
+  const word = input.toLowerCase();
+  if (!words.includes(word)) throw badRequest(`invalid ${what}: "${input}"`);
   return word;
 }

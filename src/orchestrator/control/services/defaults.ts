@@ -3,7 +3,7 @@ import type { ServiceSpec, UpdateConfig } from "../../../model/index.ts";
 const SECOND = 1e9;
 const UPDATE: UpdateConfig = { Parallelism: 1, FailureAction: "pause", Monitor: 5 * SECOND, MaxFailureRatio: 0, Order: "stop-first" };
 
-/** A specification with what counts where nothing was said: `?insertDefaults=true`. */
+/** Fills in defaults for unset fields, for `?insertDefaults=true`. */
 export function withDefaults(spec: ServiceSpec): ServiceSpec {
   const { ContainerSpec, Resources = {}, RestartPolicy, Placement = {}, ...task } = spec.TaskTemplate;
   return {

@@ -5,7 +5,10 @@ const DIGEST = /^[A-Za-z][A-Za-z0-9]*(?:[-_+.][A-Za-z][A-Za-z0-9]*)*:[0-9a-fA-F]
 const ID = /^[a-f0-9]{64}$/;
 const MAX_NAME = 255;
 
-/** Whether a text names an image as `docker pull` takes it: `[HOST[:PORT]/]PATH[:TAG][@DIGEST]`. Distribution, reference grammar. */
+/**
+ * Returns whether the text is a valid image reference, `[HOST[:PORT]/]PATH[:TAG][@DIGEST]`,
+ * according to the Docker Distribution reference grammar.
+ */
 export function isImageReference(text: string): boolean {
   if (ID.test(text)) return false;
   const [named = "", digest, ...more] = text.split("@");
@@ -18,12 +21,12 @@ export function isImageReference(text: string): boolean {
   const hosted = parts.length > 1 && (/[.:]/.test(first) || first === "localhost");
   if (hosted && !HOST.test(first)) return false;
   const path = hosted ? parts.slice(1) : parts;
-  // what names no registry is meant to be on Docker's own, whose name counts
-  const whole = `${hosted ? first : "docker.io"}/${hosted || path.length > 1 ? "" : "library/"}${path.join("/")}`;
-  return path.every((part) => PART.test(part)) && whole.length <= MAX_NAME;
+  // A reference without a registry implies Docker Hub, whose name counts toward the length limit.
+  const fullName = `${hosted ? first : "docker.io"}/${hosted || path.length > 1 ? "" : "library/"}${path.join("/")}`;
+  return path.every((part) => PART.test(part)) && fullName.length <= MAX_NAME;
 }
 
-/** Of the algorithms in use the length is known. */
+/** Returns whether the text is a digest with a known algorithm and the matching length. */
 function isDigest(text: string): boolean {
   if (!DIGEST.test(text)) return false;
   const [algorithm, hex = ""] = text.split(":");

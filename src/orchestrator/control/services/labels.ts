@@ -8,54 +8,57 @@ import {
   PLACEMENT_LABEL,
   REBALANCE_LABEL,
   SCHEDULE_LABEL,
-  scheduleOf,
+  getJobSchedule,
   TIME_ZONE_LABEL,
   UPDATE_DEADLINE_LABEL,
   VOLUMES_LABEL,
 } from "../../plan/index.ts";
-import { badRequest } from "../fault.ts";
+import { badRequest } from "../errors.ts";
 import { isJob } from "./checks.ts";
 
 type Labels = ServiceSpec["Labels"];
-/** What is wrong with a value; empty: nothing. */
+/** Returns why a label value is invalid, or an empty string if it is valid. */
 type Check = (value: string, labels: Labels) => string;
 
 const oneOf =
   (...values: readonly string[]): Check =>
   (value) =>
-    values.includes(value.trim().toLowerCase()) ? "" : `it is ${values.join(" or ")}`;
+    values.includes(value.trim().toLowerCase()) ? "" : `expected ${values.join(" or ")}`;
 
-/** Every label that asks Kvorum for something; those for published ports are read by the nodes (`traffic`). */
+/**
+ * Validators for all Kvorum service labels. The `kvorum.publish.*` labels are read on the nodes, by
+ * the `traffic` module.
+ */
 const CHECKS: Readonly<Record<string, Check>> = {
   [PLACEMENT_LABEL]: oneOf("spread", "binpack"),
   [REBALANCE_LABEL]: oneOf("auto", "off"),
   [VOLUMES_LABEL]: oneOf("data", "cache"),
-  [CANARY_LABEL]: (value) => (/^\s*\d+\s*$/.test(value) ? "" : "it is a number of tasks"),
+  [CANARY_LABEL]: (value) => (/^\s*\d+\s*$/.test(value) ? "" : "expected a number of tasks"),
   [UPDATE_DEADLINE_LABEL]: checkDuration,
-  [SCHEDULE_LABEL]: schedule,
-  [TIME_ZONE_LABEL]: (_, labels) => schedule(labels[SCHEDULE_LABEL] ?? "@daily", labels),
+  [SCHEDULE_LABEL]: checkSchedule,
+  [TIME_ZONE_LABEL]: (_, labels) => checkSchedule(labels[SCHEDULE_LABEL] ?? "@daily", labels),
   [OVERLAP_LABEL]: oneOf("forbid", "allow", "replace"),
   "kvorum.publish.drain": checkDuration,
   "kvorum.publish.proxy-protocol": oneOf("v1", "v2"),
   "kvorum.publish.local": oneOf("true", "false"),
 };
-const OWN = "kvorum.";
+const LABEL_PREFIX = "kvorum.";
 
 /**
- * Refuses values of Kvorum's labels that nobody could follow, and gives a warning for each label that has no effect. `before`: what a service has had already is not
- * looked at again.
+ * Rejects invalid values of Kvorum labels and returns a warning for each label that has no effect.
+ * Labels that are unchanged from `before` are not checked again.
  */
 export function checkLabels(spec: ServiceSpec, now: number, before: Labels = {}): readonly string[] {
   const warnings: string[] = [];
   for (const [name, value] of Object.entries(spec.Labels)) {
-    if (!name.startsWith(OWN) || before[name] === value) continue;
+    if (!name.startsWith(LABEL_PREFIX) || before[name] === value) continue;
     const check = CHECKS[name];
     if (check === undefined) warnings.push(`Unknown label ${name} has no effect`);
     else {
-      const fault = check(value, spec.Labels);
-      if (fault !== "") throw badRequest(`invalid value "${value}" of label ${name}: ${fault}`);
+      const problem = check(value, spec.Labels);
+      if (problem !== "") throw badRequest(`invalid value "${value}" of label ${name}: ${problem}`);
       if (name === SCHEDULE_LABEL && !isJob(spec)) warnings.push(`Label ${name} has no effect: only jobs run at set times (--mode replicated-job)`);
-      else if (name === SCHEDULE_LABEL && nextCronTime(scheduleOf({ spec }), now) === undefined) {
+      else if (name === SCHEDULE_LABEL && nextCronTime(getJobSchedule({ spec }), now) === undefined) {
         warnings.push(`Schedule "${value}" is never due: the job runs only with --force`);
       }
     }
@@ -68,12 +71,12 @@ export function checkDuration(value: string): string {
   try {
     return parseDurationMs(value) < 0 ? "it must not be negative" : "";
   } catch (error) {
-    if (error instanceof DurationError) return "it is a duration, such as 30s or 5m";
+    if (error instanceof DurationError) return "expected a duration, such as 30s or 5m";
     throw error;
   }
 }
 
-function schedule(expression: string, labels: Labels): string {
+function checkSchedule(expression: string, labels: Labels): string {
   try {
     nextCronTime({ expression, timeZone: labels[TIME_ZONE_LABEL] ?? "" }, 0);
     return "";

@@ -1,6 +1,6 @@
 import { isEncryptedNetwork, isProcessImage, type NetworkRow, type ServiceSpec, unsupportedProcessOptions } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
-import { invalid } from "../fault.ts";
+import { invalid } from "../errors.ts";
 
 /**
  * Rejects container options on a service that runs plain processes, and returns warnings.

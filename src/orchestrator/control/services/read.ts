@@ -1,12 +1,12 @@
 import type { ServiceRow, ServiceSpec } from "../../../model/index.ts";
-import { answer, type Call, EMPTY, type Handler, write } from "../call.ts";
-import { badRequest } from "../fault.ts";
-import { beginsWithOneOf, filtersOf, hasLabels, isOneOf } from "../filters.ts";
+import { respond, type Call, EMPTY, type Handler, write } from "../call.ts";
+import { badRequest } from "../errors.ts";
+import { matchesPrefixFilter, parseFilters, hasLabels, matchesFilter } from "../filters.ts";
 import { serviceJson } from "../json/service.ts";
 import { parseBool } from "../query.ts";
-import { findService, rowsOf } from "../references.ts";
+import { findService, listRows } from "../references.ts";
 import { withDefaults } from "./defaults.ts";
-import { isOlder } from "./given.ts";
+import { isOlderApiVersion } from "./input.ts";
 import { retainBindings } from "./retained-bindings.ts";
 
 const FILTERS = ["id", "label", "mode", "name", "runtime"];
@@ -14,27 +14,27 @@ const FILTERS = ["id", "label", "mode", "name", "runtime"];
 /** `GET /services` */
 export const listServices: Handler = (call) => {
   const { view, request } = call;
-  const filters = filtersOf(call, FILTERS, 400);
-  const status = !isOlder(request.version, "1.41") && switchOf(call.query.get("status") ?? "", "status");
-  const services = rowsOf(view.services).filter(
+  const filters = parseFilters(call, FILTERS, 400);
+  const status = !isOlderApiVersion(request.version, "1.41") && parseFlag(call.query.get("status") ?? "", "status");
+  const services = listRows(view.services).filter(
     ({ id, spec }) =>
-      beginsWithOneOf(filters, "name", spec.Name) &&
-      beginsWithOneOf(filters, "id", id) &&
+      matchesPrefixFilter(filters, "name", spec.Name) &&
+      matchesPrefixFilter(filters, "id", id) &&
       hasLabels(filters, "label", spec.Labels) &&
-      isOneOf(filters, "mode", modeName(spec)) &&
-      isOneOf(filters, "runtime", "container"),
+      matchesFilter(filters, "mode", modeName(spec)) &&
+      matchesFilter(filters, "runtime", "container"),
   );
-  return answer(
+  return respond(
     200,
-    services.map((service) => (status ? { ...serviceJson(service), ServiceStatus: statusOf(call, service) } : serviceJson(service))),
+    services.map((service) => (status ? { ...serviceJson(service), ServiceStatus: getServiceStatus(call, service) } : serviceJson(service))),
   );
 };
 
 /** `GET /services/{id}` */
 export const inspectService: Handler = ({ view, query, id }) => {
-  const defaults = switchOf(query.get("insertDefaults") ?? "", "insertDefaults");
+  const defaults = parseFlag(query.get("insertDefaults") ?? "", "insertDefaults");
   const service = findService(view, id);
-  return answer(200, serviceJson(defaults ? { ...service, spec: withDefaults(service.spec) } : service));
+  return respond(200, serviceJson(defaults ? { ...service, spec: withDefaults(service.spec) } : service));
 };
 
 /** `DELETE /services/{id}` */
@@ -44,7 +44,7 @@ export const removeService: Handler = async (call) => {
   return EMPTY;
 };
 
-function switchOf(text: string, name: string): boolean {
+function parseFlag(text: string, name: string): boolean {
   if (text === "") return false;
   const value = parseBool(text);
   if (value === undefined) throw badRequest(`invalid value for ${name}: ${text}: strconv.ParseBool: parsing ${JSON.stringify(text)}: invalid syntax`);
@@ -57,8 +57,8 @@ function modeName({ Mode }: ServiceSpec): string {
   return MODES[Object.keys(Mode)[0] as keyof typeof MODES];
 }
 
-/** How many of a service's tasks run, should run, and have come to their end: `docker service ls` shows it. */
-function statusOf({ view, taskCounts }: Call, service: ServiceRow): Readonly<Record<string, number>> {
+/** Returns the running, desired and completed task counts that `docker service ls` shows. */
+function getServiceStatus({ view, taskCounts }: Call, service: ServiceRow): Readonly<Record<string, number>> {
   const { running, completed, wanted } = taskCounts.of(view, service);
   const { Replicated, ReplicatedJob } = service.spec.Mode;
   const isJob = service.job !== undefined;

@@ -1,7 +1,7 @@
 import { isOnLostNode, type NodeRow, type ServiceRow, type SwarmChange, type TaskRow, type VolumeBinding, type VolumeRelease } from "../../../model/index.ts";
 import { describeNode, findDataNode, groupBySlot, isRunning, isStateful, isUnplaced, isWanted, withoutTimes } from "../../plan/index.ts";
-import { answer, type Call, type Handler, write } from "../call.ts";
-import { badRequest, refusal } from "../fault.ts";
+import { respond, type Call, type Handler, write } from "../call.ts";
+import { badRequest, rpcError } from "../errors.ts";
 import { findNode, findService } from "../references.ts";
 
 const NO_NODE = { nodeId: "", agentId: "", hostname: "" } as const;
@@ -16,7 +16,7 @@ export const releaseSlots: Handler = async (call) => {
   const service = findService(view, call.id);
   const { Name, Mode } = service.spec;
   if (Mode.Global !== undefined || Mode.GlobalJob !== undefined || !isStateful(service)) {
-    throw refusal("FailedPrecondition", `service ${Name} has no slots that are bound to nodes`);
+    throw rpcError("FailedPrecondition", `service ${Name} has no slots that are bound to nodes`);
   }
   const target = query.has("node") ? findNode(view, query.get("node") ?? "") : undefined;
   const slots = groupBySlot(view.tasksOfService(service.id));
@@ -28,25 +28,25 @@ export const releaseSlots: Handler = async (call) => {
     const slot = slots.get(number) ?? [];
     const from = findDataNode(service, number, slot, { findNode: (id) => view.nodes.get(id), now });
     if (from === undefined && target === undefined) continue;
-    bindings[number] = { ...destinationOf(target), index: view.index };
+    bindings[number] = { ...describeDestination(target), index: view.index };
     // The planner fills the slot with a new task, which is not covered by the old binding.
     const reason = { kind: "stopped", at: now, index: view.index, by: "user", message: "the slot was released from its node" } as const;
     for (const task of slot.filter((one) => isWanted(one) && one.status.state !== "complete")) {
       changes.push({ table: "tasks", seen: task.modifyIndex, put: { ...withoutTimes(task), desiredState: "shutdown", reason } });
     }
-    released.push({ slot: `${Name}.${number}`, from: from?.hostname ?? "", to: destinationOf(target).hostname });
+    released.push({ slot: `${Name}.${number}`, from: from?.hostname ?? "", to: describeDestination(target).hostname });
   }
   if (released.length === 0) throw nothingToRelease(call, Name);
   const put = { ...withoutTimes(service), volumeBindings: bindings };
   await write(call, { table: "services", seen: service.modifyIndex, put }, ...changes);
-  return answer(200, { released } satisfies VolumeRelease);
+  return respond(200, { released } satisfies VolumeRelease);
 };
 
-function destinationOf(node: NodeRow | undefined): Omit<VolumeBinding, "index"> {
+function describeDestination(node: NodeRow | undefined): Omit<VolumeBinding, "index"> {
   return node === undefined ? NO_NODE : describeNode(node.id, node);
 }
 
-/** Returns the slot numbers to release. Refuses a slot whose task runs undisturbed. */
+/** Returns the slot numbers to release. Rejects a slot whose task is running normally. */
 function selectSlots({ view, query }: Call, service: ServiceRow, slots: ReadonlyMap<number | string, readonly TaskRow[]>): readonly number[] {
   const isBlocked = (slot: readonly TaskRow[]): boolean =>
     slot.some((task) => isUnplaced(task) || (isWanted(task) && task.status.state !== "complete" && isOnLostNode(task, view.nodes.get(task.nodeId))));
@@ -56,9 +56,9 @@ function selectSlots({ view, query }: Call, service: ServiceRow, slots: Readonly
   const number = Number(text);
   const slot = slots.get(number) ?? [];
   const name = `${service.spec.Name}.${number}`;
-  if (slot.length === 0 && service.volumeBindings?.[number] === undefined) throw refusal("NotFound", `slot ${name} not found`);
+  if (slot.length === 0 && service.volumeBindings?.[number] === undefined) throw rpcError("NotFound", `slot ${name} not found`);
   if (!isBlocked(slot) && slot.some((task) => isWanted(task) && isRunning(task))) {
-    throw refusal("FailedPrecondition", `${name} is running with its volumes; drain its node or scale the service down before you release it`);
+    throw rpcError("FailedPrecondition", `${name} is running with its volumes; drain its node or scale the service down before you release it`);
   }
   return [number];
 }
@@ -67,5 +67,5 @@ function nothingToRelease({ query }: Call, name: string): Error {
   const slot = query.get("slot");
   const message =
     slot === null ? `no slot of service ${name} is waiting for its node; specify a slot, such as ${name}.1` : `${name}.${slot} is not bound to a node`;
-  return refusal("FailedPrecondition", message);
+  return rpcError("FailedPrecondition", message);
 }

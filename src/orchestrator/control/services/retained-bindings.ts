@@ -1,6 +1,6 @@
 import type { RetainedBindings, ServiceRow, ServiceSpec, SwarmChange, VolumeBinding } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
-import { constraintTest, isStateful, listLocalVolumes, withoutTimes } from "../../plan/index.ts";
+import { compileConstraints, isStateful, listLocalVolumes, withoutTimes } from "../../plan/index.ts";
 import { MAX_RETAINED_BINDINGS } from "../limits.ts";
 
 /** Returns the change that remembers where the volumes of a service are when it is removed. */
@@ -30,7 +30,7 @@ export function inheritBindings(
   const retained = view.cluster?.retainedBindings?.find(({ serviceName }) => serviceName === spec.Name);
   const sharesVolume = listLocalVolumes(spec.TaskTemplate).some((name) => retained?.volumes.includes(name));
   if (retained === undefined || !sharesVolume || !isStateful({ spec })) return { row: {}, warnings: [] };
-  const meetsConstraints = constraintTest(spec.TaskTemplate.Placement?.Constraints);
+  const meetsConstraints = compileConstraints(spec.TaskTemplate.Placement?.Constraints);
   const volumeBindings: Record<string, VolumeBinding> = {};
   const skipped = new Set<string>();
   for (const [slot, binding] of Object.entries(retained.bindings)) {

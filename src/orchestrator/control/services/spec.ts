@@ -1,87 +1,91 @@
 import { goQuote } from "../../../lib/util/go-quote.ts";
 import type { EndpointSpec, PortConfig, RestartPolicy, ServiceMode, ServiceSpec, TaskSpec, UpdateConfig } from "../../../model/index.ts";
-import { badRequest } from "../fault.ts";
-import type { GivenService, GivenTask } from "../shapes/service.ts";
-import { containerSpecOf } from "./container.ts";
+import { badRequest } from "../errors.ts";
+import type { ServiceSpecInput, TaskSpecInput } from "../shapes/service.ts";
+import { normalizeContainerSpec } from "./container.ts";
 
 /**
- * The specification as the cluster keeps it: what reading it back gives. Checks are the daemon's, in its order; those of the cluster follow in `checks.ts`.
- * `name` is what a service without a name is called.
+ * Normalizes a service spec into the form that is stored and returned by the API. Runs the Docker
+ * daemon's checks in the same order; SwarmKit's checks are in `checks.ts`. `name` generates a name
+ * if the spec has none.
  */
-export function serviceSpecOf(given: GivenService, name: () => string): ServiceSpec {
-  const { UpdateConfig, RollbackConfig, EndpointSpec } = given;
-  const task = taskSpecOf(given.TaskTemplate);
-  const update = UpdateConfig === undefined ? undefined : updateConfigOf(UpdateConfig);
-  const rollback = RollbackConfig === undefined ? undefined : updateConfigOf(RollbackConfig);
-  const endpoint = EndpointSpec === undefined ? undefined : endpointSpecOf(EndpointSpec);
+export function normalizeServiceSpec(input: ServiceSpecInput, name: () => string): ServiceSpec {
+  const { UpdateConfig, RollbackConfig, EndpointSpec } = input;
+  const task = normalizeTaskSpec(input.TaskTemplate);
+  const update = UpdateConfig === undefined ? undefined : normalizeUpdateConfig(UpdateConfig);
+  const rollback = RollbackConfig === undefined ? undefined : normalizeUpdateConfig(RollbackConfig);
+  const endpoint = EndpointSpec === undefined ? undefined : normalizeEndpointSpec(EndpointSpec);
   return {
-    Name: given.Name ?? name(),
-    Labels: given.Labels,
+    Name: input.Name ?? name(),
+    Labels: input.Labels,
     TaskTemplate: task,
-    Mode: modeOf(given.Mode),
+    Mode: normalizeMode(input.Mode),
     ...(update === undefined ? {} : { UpdateConfig: update }),
     ...(rollback === undefined ? {} : { RollbackConfig: rollback }),
-    ...(given.Networks === undefined ? {} : { Networks: given.Networks }),
+    ...(input.Networks === undefined ? {} : { Networks: input.Networks }),
     ...(endpoint === undefined ? {} : { EndpointSpec: endpoint }),
   };
 }
 
-function taskSpecOf(given: GivenTask): TaskSpec {
-  const { Runtime, ContainerSpec, PluginSpec, NetworkAttachmentSpec: _, RestartPolicy, Placement, ...same } = given;
+function normalizeTaskSpec(input: TaskSpecInput): TaskSpec {
+  const { Runtime, ContainerSpec, PluginSpec, NetworkAttachmentSpec: _, RestartPolicy, Placement, ...rest } = input;
   const runtime = Runtime ?? "container";
   if (runtime !== "container" && runtime !== "plugin") throw badRequest("unsupported runtime");
   if (runtime === "container" ? ContainerSpec === undefined : PluginSpec === undefined) throw badRequest("mismatched Runtime and *Spec fields");
   if (runtime === "plugin" || ContainerSpec === undefined) throw badRequest('runtime type "plugin" only supported in experimental');
-  const container = containerSpecOf(ContainerSpec);
+  const container = normalizeContainerSpec(ContainerSpec);
   return {
     ContainerSpec: container,
-    ...same,
-    ...(RestartPolicy === undefined ? {} : { RestartPolicy: restartPolicyOf(RestartPolicy) }),
-    ...(Placement === undefined ? {} : { Placement: placementOf(Placement) }),
+    ...rest,
+    ...(RestartPolicy === undefined ? {} : { RestartPolicy: normalizeRestartPolicy(RestartPolicy) }),
+    ...(Placement === undefined ? {} : { Placement: normalizePlacement(Placement) }),
     Runtime: runtime,
   };
 }
 
-function restartPolicyOf(given: NonNullable<GivenTask["RestartPolicy"]>): RestartPolicy {
-  const condition = given.Condition ?? "any";
+function normalizeRestartPolicy(input: NonNullable<TaskSpecInput["RestartPolicy"]>): RestartPolicy {
+  const condition = input.Condition ?? "any";
   if (condition !== "none" && condition !== "on-failure" && condition !== "any") throw badRequest(`invalid RestartCondition: ${goQuote(condition)}`);
-  return { ...given, Condition: condition, MaxAttempts: given.MaxAttempts ?? 0 };
+  return { ...input, Condition: condition, MaxAttempts: input.MaxAttempts ?? 0 };
 }
 
-function placementOf(given: NonNullable<GivenTask["Placement"]>): NonNullable<TaskSpec["Placement"]> {
-  const { Preferences, ...same } = given;
+function normalizePlacement(input: NonNullable<TaskSpecInput["Placement"]>): NonNullable<TaskSpec["Placement"]> {
+  const { Preferences, ...rest } = input;
   const spreads = Preferences?.filter(({ Spread }) => Spread !== undefined) ?? [];
-  return { ...same, ...(spreads.length === 0 ? {} : { Preferences: spreads }) };
+  return { ...rest, ...(spreads.length === 0 ? {} : { Preferences: spreads }) };
 }
 
-function updateConfigOf(given: NonNullable<GivenService["UpdateConfig"]>): UpdateConfig {
-  const action = given.FailureAction ?? "pause";
+function normalizeUpdateConfig(input: NonNullable<ServiceSpecInput["UpdateConfig"]>): UpdateConfig {
+  const action = input.FailureAction ?? "pause";
   if (action !== "pause" && action !== "continue" && action !== "rollback") throw badRequest(`unrecognized update failure action ${action}`);
-  const order = given.Order === "" ? "stop-first" : given.Order;
+  const order = input.Order === "" ? "stop-first" : input.Order;
   if (order !== "stop-first" && order !== "start-first") throw badRequest(`unrecognized update order ${order}`);
-  return { ...given, FailureAction: action, Order: order };
+  return { ...input, FailureAction: action, Order: order };
 }
 
-function endpointSpecOf({ Mode, Ports }: NonNullable<GivenService["EndpointSpec"]>): EndpointSpec {
+function normalizeEndpointSpec({ Mode, Ports }: NonNullable<ServiceSpecInput["EndpointSpec"]>): EndpointSpec {
   const mode = Mode ?? "vip";
   if (mode !== "vip" && mode !== "dnsrr") throw badRequest(`invalid resolution mode: ${goQuote(mode)}`);
-  return { Mode: mode, ...(Ports === undefined ? {} : { Ports: Ports.map(portOf) }) };
+  return { Mode: mode, ...(Ports === undefined ? {} : { Ports: Ports.map(normalizePort) }) };
 }
 
-type GivenPort = NonNullable<NonNullable<GivenService["EndpointSpec"]>["Ports"]>[number];
+type PortInput = NonNullable<NonNullable<ServiceSpecInput["EndpointSpec"]>["Ports"]>[number];
 
-/** A word nobody knows stands for the first there is, as in Docker. */
-function portOf({ Protocol, PublishMode, ...same }: GivenPort): PortConfig {
+/**
+ * Normalizes a port. As in Docker, an unknown protocol means `tcp` and an unknown mode means
+ * `ingress`.
+ */
+function normalizePort({ Protocol, PublishMode, ...rest }: PortInput): PortConfig {
   const protocol = Protocol?.toLowerCase();
   return {
-    ...same,
+    ...rest,
     Protocol: protocol === "udp" || protocol === "sctp" ? protocol : "tcp",
     PublishMode: PublishMode?.toLowerCase() === "host" ? "host" : "ingress",
   };
 }
 
-function modeOf(given: GivenService["Mode"]): ServiceMode {
-  const { Replicated, Global, ReplicatedJob, GlobalJob } = given;
+function normalizeMode(input: ServiceSpecInput["Mode"]): ServiceMode {
+  const { Replicated, Global, ReplicatedJob, GlobalJob } = input;
   if ([Replicated, Global, ReplicatedJob, GlobalJob].filter((mode) => mode !== undefined).length > 1) throw badRequest("must specify only one service mode");
   if (Global !== undefined) return { Global: {} };
   if (GlobalJob !== undefined) return { GlobalJob: {} };

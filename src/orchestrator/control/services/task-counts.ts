@@ -17,18 +17,18 @@ interface Counts {
  */
 export class TaskCounts {
   readonly #counts = new Map<string, Counts>();
-  #seen: SwarmView | undefined;
+  #lastView: SwarmView | undefined;
 
   /** For a job, only the latest run counts. `wanted` is 0 for replicated modes. */
   of(view: SwarmView, { id, job }: Pick<ServiceRow, "id" | "job">): { readonly running: number; readonly completed: number; readonly wanted: number } {
-    if (view.tasks.root !== this.#seen?.tasks.root || view.nodes.root !== this.#seen.nodes.root) this.#advance(view);
-    const counts = this.#counts.get(keyOf(id, job?.iteration));
+    if (view.tasks.root !== this.#lastView?.tasks.root || view.nodes.root !== this.#lastView.nodes.root) this.#advance(view);
+    const counts = this.#counts.get(countsKey(id, job?.iteration));
     return { running: counts?.running ?? 0, completed: counts?.completed ?? 0, wanted: counts?.wantedByNode.size ?? 0 };
   }
 
   #advance(view: SwarmView): void {
-    const seen = this.#seen;
-    this.#seen = view;
+    const seen = this.#lastView;
+    this.#lastView = view;
     for (const { key, before, after } of seen === undefined ? [] : differences(seen.nodes, view.nodes)) {
       for (const task of seen?.tasksOfNode(key) ?? []) {
         this.#count(task, before, -1);
@@ -43,7 +43,7 @@ export class TaskCounts {
 
   #count(task: TaskRow, node: NodeRow | undefined, by: 1 | -1): void {
     const { serviceId, jobIteration, status, slot, nodeId } = task;
-    const key = keyOf(serviceId, jobIteration);
+    const key = countsKey(serviceId, jobIteration);
     const counts = this.#counts.get(key) ?? { running: 0, completed: 0, wantedByNode: new Map<string, number>() };
     if (status.state === "complete") counts.completed += by;
     else if (!isOnLostNode(task, node)) {
@@ -56,6 +56,6 @@ export class TaskCounts {
   }
 }
 
-function keyOf(serviceId: string, iteration: number | undefined): string {
+function countsKey(serviceId: string, iteration: number | undefined): string {
   return iteration === undefined ? serviceId : `${serviceId} ${iteration}`;
 }

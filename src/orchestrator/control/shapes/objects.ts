@@ -1,24 +1,24 @@
-import { always, bytes, dictionary, duration, filled, flag, given, list, struct, text, whole } from "./shape.ts";
+import { always, bytes, dictionary, duration, omitEmpty, flag, optional, list, struct, text, integer } from "./go-schema.ts";
 
-/** Bodies of everything but services, as Docker's API 1.41 has them. */
+/** Request body schemas for all objects except services, matching Docker API 1.41. */
 const labels = dictionary(text());
-const annotations = { Name: filled(text()), Labels: always(labels) } as const;
-const driver = struct("swarm.Driver", { Name: filled(text()), Options: filled(labels) });
+const annotations = { Name: omitEmpty(text()), Labels: always(labels) } as const;
+const driver = struct("swarm.Driver", { Name: omitEmpty(text()), Options: omitEmpty(labels) });
 
-export const secretSpec = struct("swarm.SecretSpec", { ...annotations, Data: filled(bytes), Driver: given(driver), Templating: given(driver) });
-export const configSpec = struct("swarm.ConfigSpec", { ...annotations, Data: filled(bytes), Templating: given(driver) });
+export const secretSpec = struct("swarm.SecretSpec", { ...annotations, Data: omitEmpty(bytes), Driver: optional(driver), Templating: optional(driver) });
+export const configSpec = struct("swarm.ConfigSpec", { ...annotations, Data: omitEmpty(bytes), Templating: optional(driver) });
 
 export const nodeSpec = struct("swarm.NodeSpec", {
   ...annotations,
-  Role: filled(text("swarm.NodeRole")),
-  Availability: filled(text("swarm.NodeAvailability")),
+  Role: omitEmpty(text("swarm.NodeRole")),
+  Availability: omitEmpty(text("swarm.NodeAvailability")),
 });
 
 const ipamConfig = struct("network.IPAMConfig", {
-  Subnet: filled(text()),
-  IPRange: filled(text()),
-  Gateway: filled(text()),
-  AuxiliaryAddresses: filled(labels),
+  Subnet: omitEmpty(text()),
+  IPRange: omitEmpty(text()),
+  Gateway: omitEmpty(text()),
+  AuxiliaryAddresses: omitEmpty(labels),
 });
 export const networkCreate = struct("types.NetworkCreateRequest", {
   Name: always(text()),
@@ -26,43 +26,43 @@ export const networkCreate = struct("types.NetworkCreateRequest", {
   Driver: always(text()),
   Scope: always(text()),
   EnableIPv6: always(flag),
-  IPAM: given(struct("network.IPAM", { Driver: always(text()), Options: always(labels), Config: always(list(ipamConfig)) })),
+  IPAM: optional(struct("network.IPAM", { Driver: always(text()), Options: always(labels), Config: always(list(ipamConfig)) })),
   Internal: always(flag),
   Attachable: always(flag),
   Ingress: always(flag),
   ConfigOnly: always(flag),
-  ConfigFrom: given(struct("network.ConfigReference", { Network: always(text()) })),
+  ConfigFrom: optional(struct("network.ConfigReference", { Network: always(text()) })),
   Options: always(labels),
   Labels: always(labels),
 });
 
 export const swarmSpec = struct("swarm.Spec", {
   ...annotations,
-  Orchestration: always(struct("swarm.OrchestrationConfig", { TaskHistoryRetentionLimit: given(whole("int64")) })),
+  Orchestration: always(struct("swarm.OrchestrationConfig", { TaskHistoryRetentionLimit: optional(integer("int64")) })),
   Raft: always(
     struct("swarm.RaftConfig", {
-      SnapshotInterval: filled(whole("uint64")),
-      KeepOldSnapshots: given(whole("uint64")),
-      LogEntriesForSlowFollowers: filled(whole("uint64")),
-      ElectionTick: always(whole("int")),
-      HeartbeatTick: always(whole("int")),
+      SnapshotInterval: omitEmpty(integer("uint64")),
+      KeepOldSnapshots: optional(integer("uint64")),
+      LogEntriesForSlowFollowers: omitEmpty(integer("uint64")),
+      ElectionTick: always(integer("int")),
+      HeartbeatTick: always(integer("int")),
     }),
   ),
-  Dispatcher: always(struct("swarm.DispatcherConfig", { HeartbeatPeriod: filled(duration) })),
+  Dispatcher: always(struct("swarm.DispatcherConfig", { HeartbeatPeriod: omitEmpty(duration) })),
   CAConfig: always(
     struct("swarm.CAConfig", {
-      NodeCertExpiry: filled(duration),
-      ExternalCAs: filled(
+      NodeCertExpiry: omitEmpty(duration),
+      ExternalCAs: omitEmpty(
         list(
-          struct("swarm.ExternalCA", { Protocol: always(text()), URL: always(text()), Options: filled(labels), CACert: always(text()) }),
+          struct("swarm.ExternalCA", { Protocol: always(text()), URL: always(text()), Options: omitEmpty(labels), CACert: always(text()) }),
           "[]*swarm.ExternalCA",
         ),
       ),
-      SigningCACert: filled(text()),
-      SigningCAKey: filled(text()),
-      ForceRotate: filled(whole("uint64")),
+      SigningCACert: omitEmpty(text()),
+      SigningCAKey: omitEmpty(text()),
+      ForceRotate: omitEmpty(integer("uint64")),
     }),
   ),
-  TaskDefaults: always(struct("swarm.TaskDefaults", { LogDriver: given(driver) })),
+  TaskDefaults: always(struct("swarm.TaskDefaults", { LogDriver: optional(driver) })),
   EncryptionConfig: always(struct("swarm.EncryptionConfig", { AutoLockManagers: always(flag) })),
 });

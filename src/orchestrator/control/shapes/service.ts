@@ -1,170 +1,173 @@
-import { always, dictionary, duration, filled, flag, fraction, given, list, type Read, struct, text, whole } from "./shape.ts";
+import { always, dictionary, duration, omitEmpty, flag, fraction, optional, list, type Decoded, struct, text, integer } from "./go-schema.ts";
 
-/** Bodies of services as Docker's API 1.41 has them: members, types, and which of them are printed when empty. */
+/**
+ * Request body schemas for services, matching the fields, types and `omitempty` tags of Docker API
+ * 1.41.
+ */
 const strings = list(text());
 const labels = dictionary(text());
-export const annotations = { Name: filled(text()), Labels: always(labels) } as const;
+export const annotations = { Name: omitEmpty(text()), Labels: always(labels) } as const;
 
-const driver = struct("swarm.Driver", { Name: filled(text()), Options: filled(labels) });
+const driver = struct("swarm.Driver", { Name: omitEmpty(text()), Options: omitEmpty(labels) });
 
 const healthcheck = struct("container.HealthConfig", {
-  Test: filled(strings),
-  Interval: filled(duration),
-  Timeout: filled(duration),
-  StartPeriod: filled(duration),
-  Retries: filled(whole("int")),
+  Test: omitEmpty(strings),
+  Interval: omitEmpty(duration),
+  Timeout: omitEmpty(duration),
+  StartPeriod: omitEmpty(duration),
+  Retries: omitEmpty(integer("int")),
 });
 
 const mount = struct("mount.Mount", {
-  Type: filled(text("mount.Type")),
-  Source: filled(text()),
-  Target: filled(text()),
-  ReadOnly: filled(flag),
-  Consistency: filled(text("mount.Consistency")),
-  BindOptions: given(struct("mount.BindOptions", { Propagation: filled(text("mount.Propagation")), NonRecursive: filled(flag) })),
-  VolumeOptions: given(
+  Type: omitEmpty(text("mount.Type")),
+  Source: omitEmpty(text()),
+  Target: omitEmpty(text()),
+  ReadOnly: omitEmpty(flag),
+  Consistency: omitEmpty(text("mount.Consistency")),
+  BindOptions: optional(struct("mount.BindOptions", { Propagation: omitEmpty(text("mount.Propagation")), NonRecursive: omitEmpty(flag) })),
+  VolumeOptions: optional(
     struct("mount.VolumeOptions", {
-      NoCopy: filled(flag),
-      Labels: filled(labels),
-      DriverConfig: given(struct("mount.Driver", { Name: filled(text()), Options: filled(labels) })),
+      NoCopy: omitEmpty(flag),
+      Labels: omitEmpty(labels),
+      DriverConfig: optional(struct("mount.Driver", { Name: omitEmpty(text()), Options: omitEmpty(labels) })),
     }),
   ),
-  TmpfsOptions: given(struct("mount.TmpfsOptions", { SizeBytes: filled(whole("int64")), Mode: filled(whole("uint32", "fs.FileMode")) })),
+  TmpfsOptions: optional(struct("mount.TmpfsOptions", { SizeBytes: omitEmpty(integer("int64")), Mode: omitEmpty(integer("uint32", "fs.FileMode")) })),
 });
 
-const fileMembers = { Name: always(text()), UID: always(text()), GID: always(text()), Mode: always(whole("uint32", "fs.FileMode")) } as const;
+const fileFields = { Name: always(text()), UID: always(text()), GID: always(text()), Mode: always(integer("uint32", "fs.FileMode")) } as const;
 const secretReference = struct("swarm.SecretReference", {
-  File: given(struct("swarm.SecretReferenceFileTarget", fileMembers)),
+  File: optional(struct("swarm.SecretReferenceFileTarget", fileFields)),
   SecretID: always(text()),
   SecretName: always(text()),
 });
 const configReference = struct("swarm.ConfigReference", {
-  File: given(struct("swarm.ConfigReferenceFileTarget", fileMembers)),
-  Runtime: given(struct("swarm.ConfigReferenceRuntimeTarget", {})),
+  File: optional(struct("swarm.ConfigReferenceFileTarget", fileFields)),
+  Runtime: optional(struct("swarm.ConfigReferenceRuntimeTarget", {})),
   ConfigID: always(text()),
   ConfigName: always(text()),
 });
 
 const privileges = struct("swarm.Privileges", {
-  CredentialSpec: given(struct("swarm.CredentialSpec", { Config: always(text()), File: always(text()), Registry: always(text()) })),
-  SELinuxContext: given(
+  CredentialSpec: optional(struct("swarm.CredentialSpec", { Config: always(text()), File: always(text()), Registry: always(text()) })),
+  SELinuxContext: optional(
     struct("swarm.SELinuxContext", { Disable: always(flag), User: always(text()), Role: always(text()), Type: always(text()), Level: always(text()) }),
   ),
 });
 
 const containerSpec = struct("swarm.ContainerSpec", {
-  Image: filled(text()),
-  Labels: filled(labels),
-  Command: filled(strings),
-  Args: filled(strings),
-  Hostname: filled(text()),
-  Env: filled(strings),
-  Dir: filled(text()),
-  User: filled(text()),
-  Groups: filled(strings),
-  Privileges: given(privileges),
-  Init: given(flag),
-  StopSignal: filled(text()),
-  TTY: filled(flag),
-  OpenStdin: filled(flag),
-  ReadOnly: filled(flag),
-  Mounts: filled(list(mount)),
-  StopGracePeriod: given(duration),
-  Healthcheck: given(healthcheck),
-  Hosts: filled(strings),
-  DNSConfig: given(struct("swarm.DNSConfig", { Nameservers: filled(strings), Search: filled(strings), Options: filled(strings) })),
-  Secrets: filled(list(secretReference, "[]*swarm.SecretReference")),
-  Configs: filled(list(configReference, "[]*swarm.ConfigReference")),
-  Isolation: filled(text("container.Isolation")),
-  Sysctls: filled(labels),
-  CapabilityAdd: filled(strings),
-  CapabilityDrop: filled(strings),
-  Ulimits: filled(list(struct("units.Ulimit", { Name: always(text()), Hard: always(whole("int64")), Soft: always(whole("int64")) }), "[]*units.Ulimit")),
+  Image: omitEmpty(text()),
+  Labels: omitEmpty(labels),
+  Command: omitEmpty(strings),
+  Args: omitEmpty(strings),
+  Hostname: omitEmpty(text()),
+  Env: omitEmpty(strings),
+  Dir: omitEmpty(text()),
+  User: omitEmpty(text()),
+  Groups: omitEmpty(strings),
+  Privileges: optional(privileges),
+  Init: optional(flag),
+  StopSignal: omitEmpty(text()),
+  TTY: omitEmpty(flag),
+  OpenStdin: omitEmpty(flag),
+  ReadOnly: omitEmpty(flag),
+  Mounts: omitEmpty(list(mount)),
+  StopGracePeriod: optional(duration),
+  Healthcheck: optional(healthcheck),
+  Hosts: omitEmpty(strings),
+  DNSConfig: optional(struct("swarm.DNSConfig", { Nameservers: omitEmpty(strings), Search: omitEmpty(strings), Options: omitEmpty(strings) })),
+  Secrets: omitEmpty(list(secretReference, "[]*swarm.SecretReference")),
+  Configs: omitEmpty(list(configReference, "[]*swarm.ConfigReference")),
+  Isolation: omitEmpty(text("container.Isolation")),
+  Sysctls: omitEmpty(labels),
+  CapabilityAdd: omitEmpty(strings),
+  CapabilityDrop: omitEmpty(strings),
+  Ulimits: omitEmpty(list(struct("units.Ulimit", { Name: always(text()), Hard: always(integer("int64")), Soft: always(integer("int64")) }), "[]*units.Ulimit")),
 });
 
 const genericResource = struct("swarm.GenericResource", {
-  NamedResourceSpec: given(struct("swarm.NamedGenericResource", { Kind: always(text()), Value: always(text()) })),
-  DiscreteResourceSpec: given(struct("swarm.DiscreteGenericResource", { Kind: always(text()), Value: always(whole("int64")) })),
+  NamedResourceSpec: optional(struct("swarm.NamedGenericResource", { Kind: always(text()), Value: always(text()) })),
+  DiscreteResourceSpec: optional(struct("swarm.DiscreteGenericResource", { Kind: always(text()), Value: always(integer("int64")) })),
 });
 const resources = struct("swarm.ResourceRequirements", {
-  Limits: given(struct("swarm.Limit", { NanoCPUs: filled(whole("int64")), MemoryBytes: filled(whole("int64")), Pids: filled(whole("int64")) })),
-  Reservations: given(
-    struct("swarm.Resources", { NanoCPUs: filled(whole("int64")), MemoryBytes: filled(whole("int64")), GenericResources: filled(list(genericResource)) }),
+  Limits: optional(struct("swarm.Limit", { NanoCPUs: omitEmpty(integer("int64")), MemoryBytes: omitEmpty(integer("int64")), Pids: omitEmpty(integer("int64")) })),
+  Reservations: optional(
+    struct("swarm.Resources", { NanoCPUs: omitEmpty(integer("int64")), MemoryBytes: omitEmpty(integer("int64")), GenericResources: omitEmpty(list(genericResource)) }),
   ),
 });
 
-const networkAttachments = filled(
-  list(struct("swarm.NetworkAttachmentConfig", { Target: filled(text()), Aliases: filled(strings), DriverOpts: filled(labels) })),
+const networkAttachments = omitEmpty(
+  list(struct("swarm.NetworkAttachmentConfig", { Target: omitEmpty(text()), Aliases: omitEmpty(strings), DriverOpts: omitEmpty(labels) })),
 );
 
 const taskSpec = struct("swarm.TaskSpec", {
-  ContainerSpec: given(containerSpec),
-  PluginSpec: given(struct("runtime.PluginSpec", { name: filled(text()), remote: filled(text()), disabled: filled(flag), env: filled(strings) })),
-  NetworkAttachmentSpec: given(struct("swarm.NetworkAttachmentSpec", { ContainerID: always(text()) })),
-  Resources: given(resources),
-  RestartPolicy: given(
+  ContainerSpec: optional(containerSpec),
+  PluginSpec: optional(struct("runtime.PluginSpec", { name: omitEmpty(text()), remote: omitEmpty(text()), disabled: omitEmpty(flag), env: omitEmpty(strings) })),
+  NetworkAttachmentSpec: optional(struct("swarm.NetworkAttachmentSpec", { ContainerID: always(text()) })),
+  Resources: optional(resources),
+  RestartPolicy: optional(
     struct("swarm.RestartPolicy", {
-      Condition: filled(text("swarm.RestartPolicyCondition")),
-      Delay: given(duration),
-      MaxAttempts: given(whole("uint64")),
-      Window: given(duration),
+      Condition: omitEmpty(text("swarm.RestartPolicyCondition")),
+      Delay: optional(duration),
+      MaxAttempts: optional(integer("uint64")),
+      Window: optional(duration),
     }),
   ),
-  Placement: given(
+  Placement: optional(
     struct("swarm.Placement", {
-      Constraints: filled(strings),
-      Preferences: filled(list(struct("swarm.PlacementPreference", { Spread: given(struct("swarm.SpreadOver", { SpreadDescriptor: always(text()) })) }))),
-      MaxReplicas: filled(whole("uint64")),
-      Platforms: filled(list(struct("swarm.Platform", { Architecture: filled(text()), OS: filled(text()) }))),
+      Constraints: omitEmpty(strings),
+      Preferences: omitEmpty(list(struct("swarm.PlacementPreference", { Spread: optional(struct("swarm.SpreadOver", { SpreadDescriptor: always(text()) })) }))),
+      MaxReplicas: omitEmpty(integer("uint64")),
+      Platforms: omitEmpty(list(struct("swarm.Platform", { Architecture: omitEmpty(text()), OS: omitEmpty(text()) }))),
     }),
   ),
   Networks: networkAttachments,
-  LogDriver: given(driver),
-  ForceUpdate: always(whole("uint64")),
-  Runtime: filled(text("swarm.RuntimeType")),
+  LogDriver: optional(driver),
+  ForceUpdate: always(integer("uint64")),
+  Runtime: omitEmpty(text("swarm.RuntimeType")),
 });
 
 const updateConfig = struct("swarm.UpdateConfig", {
-  Parallelism: always(whole("uint64")),
-  Delay: filled(duration),
-  FailureAction: filled(text()),
-  Monitor: filled(duration),
+  Parallelism: always(integer("uint64")),
+  Delay: omitEmpty(duration),
+  FailureAction: omitEmpty(text()),
+  Monitor: omitEmpty(duration),
   MaxFailureRatio: always(fraction),
   Order: always(text()),
 });
 
 const endpointSpec = struct("swarm.EndpointSpec", {
-  Mode: filled(text("swarm.ResolutionMode")),
-  Ports: filled(
+  Mode: omitEmpty(text("swarm.ResolutionMode")),
+  Ports: omitEmpty(
     list(
       struct("swarm.PortConfig", {
-        Name: filled(text()),
-        Protocol: filled(text("swarm.PortConfigProtocol")),
-        TargetPort: filled(whole("uint32")),
-        PublishedPort: filled(whole("uint32")),
-        PublishMode: filled(text("swarm.PortConfigPublishMode")),
+        Name: omitEmpty(text()),
+        Protocol: omitEmpty(text("swarm.PortConfigProtocol")),
+        TargetPort: omitEmpty(integer("uint32")),
+        PublishedPort: omitEmpty(integer("uint32")),
+        PublishMode: omitEmpty(text("swarm.PortConfigPublishMode")),
       }),
     ),
   ),
 });
 
 const mode = struct("swarm.ServiceMode", {
-  Replicated: given(struct("swarm.ReplicatedService", { Replicas: given(whole("uint64")) })),
-  Global: given(struct("swarm.GlobalService", {})),
-  ReplicatedJob: given(struct("swarm.ReplicatedJob", { MaxConcurrent: given(whole("uint64")), TotalCompletions: given(whole("uint64")) })),
-  GlobalJob: given(struct("swarm.GlobalJob", {})),
+  Replicated: optional(struct("swarm.ReplicatedService", { Replicas: optional(integer("uint64")) })),
+  Global: optional(struct("swarm.GlobalService", {})),
+  ReplicatedJob: optional(struct("swarm.ReplicatedJob", { MaxConcurrent: optional(integer("uint64")), TotalCompletions: optional(integer("uint64")) })),
+  GlobalJob: optional(struct("swarm.GlobalJob", {})),
 });
 
 export const serviceSpec = struct("swarm.ServiceSpec", {
   ...annotations,
   TaskTemplate: always(taskSpec),
   Mode: always(mode),
-  UpdateConfig: given(updateConfig),
-  RollbackConfig: given(updateConfig),
+  UpdateConfig: optional(updateConfig),
+  RollbackConfig: optional(updateConfig),
   Networks: networkAttachments,
-  EndpointSpec: given(endpointSpec),
+  EndpointSpec: optional(endpointSpec),
 });
-export type GivenService = Read<typeof serviceSpec>;
-export type GivenTask = GivenService["TaskTemplate"];
-export type GivenContainer = NonNullable<GivenTask["ContainerSpec"]>;
-export type GivenMount = NonNullable<GivenContainer["Mounts"]>[number];
+export type ServiceSpecInput = Decoded<typeof serviceSpec>;
+export type TaskSpecInput = ServiceSpecInput["TaskTemplate"];
+export type ContainerSpecInput = NonNullable<TaskSpecInput["ContainerSpec"]>;
+export type MountInput = NonNullable<ContainerSpecInput["Mounts"]>[number];

@@ -24,7 +24,7 @@ export class BoundSlots {
     const service = services.get(task.serviceId);
     if (service === undefined || !isWanted(task) || hasEnded(task) || !needsSlotData(service, task)) return undefined;
     if (!isUnplaced(task) && !isOnLostNode(task, nodes.get(task.nodeId))) return undefined;
-    const slot = this.#slotOf(task);
+    const slot = this.#getSlot(task);
     const dataNode = findDataNode(service, task.slot, slot, { findNode: (id) => nodes.get(id), now: this.#now });
     if (dataNode === undefined) return undefined;
     const command = `kvorum service release ${service.spec.Name}.${task.slot}`;
@@ -34,7 +34,7 @@ export class BoundSlots {
     return host === undefined ? [release] : [...remediesFor(task, [host], { networks, nodeLoads }), release];
   }
 
-  #slotOf({ serviceId, slot }: TaskRow): Slot {
+  #getSlot({ serviceId, slot }: TaskRow): Slot {
     const slots = this.#slotsByService.get(serviceId) ?? groupBySlot(this.#view.tasksOfService(serviceId));
     this.#slotsByService.set(serviceId, slots);
     return slots.get(slot) ?? [];

@@ -9,28 +9,31 @@ import {
   type TaskRow,
 } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
-import { maxExplainedTasks } from "../limits.ts";
+import { MAX_EXPLAINED_TASKS } from "../limits.ts";
 import { NodeLoads } from "../node-loads.ts";
 import { isUnplaced } from "../place.ts";
 import { hasEnded, isRunning, isWanted } from "../states.ts";
 import { BoundSlots } from "./bound-slots.ts";
 import { remediesFor } from "./remedies.ts";
-import { sentenceOf } from "./sentence.ts";
+import { describeTask } from "./describe-task.ts";
 
 export type Subject =
   | { readonly kind: "service"; readonly row: ServiceRow }
   | { readonly kind: "task"; readonly row: TaskRow }
   | { readonly kind: "node"; readonly row: NodeRow };
 
-/** Says of a service, a task or a node why its tasks are where they are. Stops after each piece of work, as there may be many nodes and tasks. */
+/**
+ * Explains the placement of a task, or of all tasks of a service or node. Yields after each unit of
+ * work, since there may be many.
+ */
 export function* explain(view: SwarmView, subject: Subject, now: number): Generator<void, Explanation> {
   const { kind, row } = subject;
-  const tasks = tasksOf(view, subject);
-  // Of too many, those that have no node are told first.
+  const tasks = listSubjectTasks(view, subject);
+  // When truncating, list unscheduled tasks first.
   const shown =
-    tasks.length <= maxExplainedTasks ? tasks : [...tasks.filter(isUnplaced), ...tasks.filter((task) => !isUnplaced(task))].slice(0, maxExplainedTasks);
-  const nodeLoads = shown.some(isUnplaced) ? yield* fleetOf(view) : new NodeLoads();
-  /** Tasks of one specification lack the same. */
+    tasks.length <= MAX_EXPLAINED_TASKS ? tasks : [...tasks.filter(isUnplaced), ...tasks.filter((task) => !isUnplaced(task))].slice(0, MAX_EXPLAINED_TASKS);
+  const nodeLoads = shown.some(isUnplaced) ? yield* buildNodeLoads(view) : new NodeLoads();
+  /** Cached, because tasks with the same spec have the same remedies. */
   const remedies = new Map<string, readonly string[]>();
   const explained: ExplainedTask[] = [];
   const boundSlots = new BoundSlots(view, now);
@@ -46,12 +49,12 @@ export function* explain(view: SwarmView, subject: Subject, now: number): Genera
     explained.push(explainTask(view, task, isUnplaced(task) ? (remedies.get(key) ?? []) : []));
     yield;
   }
-  const summary = summaryOf(view, subject, tasks) ?? explained[0]?.text ?? "";
+  const summary = summarize(view, subject, tasks) ?? explained[0]?.text ?? "";
   const awaitsPromotion = kind === "service" && row.updateStatus?.state === "paused" && row.updateStatus.awaitsPromotion === true;
   return {
     kind,
     id: row.id,
-    name: nameOf(subject),
+    name: getSubjectName(subject),
     summary,
     tasks: explained,
     omitted: tasks.length - shown.length,
@@ -59,7 +62,7 @@ export function* explain(view: SwarmView, subject: Subject, now: number): Genera
   };
 }
 
-function tasksOf(view: SwarmView, { kind, row }: Subject): readonly TaskRow[] {
+function listSubjectTasks(view: SwarmView, { kind, row }: Subject): readonly TaskRow[] {
   switch (kind) {
     case "service":
       return [...view.tasksOfService(row.id)].sort(bySlot);
@@ -70,20 +73,20 @@ function tasksOf(view: SwarmView, { kind, row }: Subject): readonly TaskRow[] {
   }
 }
 
-/** `undefined`: its one task says it all. */
-function summaryOf(view: SwarmView, { kind, row }: Subject, tasks: readonly TaskRow[]): string | undefined {
+/** Returns the summary of a service or node, or `undefined` for a single task. */
+function summarize(view: SwarmView, { kind, row }: Subject, tasks: readonly TaskRow[]): string | undefined {
   switch (kind) {
     case "service":
-      return summaryOfService(view, row, tasks);
+      return summarizeService(view, row, tasks);
     case "node":
-      return [summaryOfNode(row, tasks), ...describeMissingCapabilities(row)].join("; ");
+      return [summarizeNode(row, tasks), ...describeMissingCapabilities(row)].join("; ");
     case "task":
       return undefined;
   }
 }
 
-/** All nodes with what is taken on them. */
-function* fleetOf(view: SwarmView): Generator<void, NodeLoads> {
+/** Computes the load on every node. */
+function* buildNodeLoads(view: SwarmView): Generator<void, NodeLoads> {
   const nodeLoads = new NodeLoads();
   for (const [id, node] of view.nodes.entries()) {
     nodeLoads.putNode(node);
@@ -108,7 +111,7 @@ function explainTask(view: SwarmView, task: TaskRow, remedies: readonly string[]
     node: node?.description?.Hostname || nodeId,
     state: status.state,
     desiredState,
-    text: sentenceOf(task, node, view.nodes.size),
+    text: describeTask(task, node, view.nodes.size),
     error: status.error,
     ...(reason === undefined ? {} : { by: reason.by, at: reason.at }),
     ...(reason?.index === undefined ? {} : { index: reason.index }),
@@ -117,7 +120,7 @@ function explainTask(view: SwarmView, task: TaskRow, remedies: readonly string[]
   };
 }
 
-function nameOf(subject: Subject): string {
+function getSubjectName(subject: Subject): string {
   if (subject.kind === "service") return subject.row.spec.Name;
   if (subject.kind === "node") return subject.row.description?.Hostname || subject.row.id;
   return `${subject.row.serviceName}.${subject.row.slot || subject.row.nodeId}`;
@@ -127,7 +130,7 @@ function shortName(view: SwarmView, { serviceId, serviceName, slot, nodeId }: Ta
   return `${view.services.get(serviceId)?.spec.Name ?? serviceName}.${slot || nodeId}`;
 }
 
-function summaryOfService(view: SwarmView, { spec, updateStatus, job }: ServiceRow, tasks: readonly TaskRow[]): string {
+function summarizeService(view: SwarmView, { spec, updateStatus, job }: ServiceRow, tasks: readonly TaskRow[]): string {
   const { Replicated, ReplicatedJob, GlobalJob } = spec.Mode;
   const isLost = (task: TaskRow): boolean => !hasEnded(task) && isOnLostNode(task, view.nodes.get(task.nodeId));
   const wanted = tasks.filter((task) => isWanted(task) && !isLost(task));
@@ -151,7 +154,7 @@ function summaryOfService(view: SwarmView, { spec, updateStatus, job }: ServiceR
   return `${counts}${unreachable}${pending}${update}`;
 }
 
-function summaryOfNode({ spec, status }: NodeRow, tasks: readonly TaskRow[]): string {
+function summarizeNode({ spec, status }: NodeRow, tasks: readonly TaskRow[]): string {
   const count = tasks.filter((task) => isWanted(task) && !hasEnded(task)).length;
   const has = `${count} ${count === 1 ? "task is" : "tasks are"} here`;
   if (status.state !== "ready") return `The node is ${status.state}${status.message === "" ? "" : ` (${status.message})`}: it gets no tasks; ${has}`;

@@ -1,41 +1,47 @@
 import type { ExplainedTask, Explanation, NodeRow, PortConfig, ServiceRow, TaskRow } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
-import { maxNamedNodes } from "../limits.ts";
+import { MAX_NAMED_NODES } from "../limits.ts";
 import { hasEnded, isRunning, isWanted } from "../states.ts";
 import { explain } from "./explain.ts";
 
 /** Label of a service whose ports are open only on nodes with a task. */
 const LOCAL = "kvorum.publish.local";
 
-export interface PortQuestion {
+export interface PortQuery {
   readonly service: ServiceRow;
-  /** As it is published, or else as its tasks listen on it. */
+  /** The published port, or else the target port. */
   readonly port: number;
-  /** Where a client asks; `undefined`: on any node. */
+  /** The node that the client connects to, or `undefined` for any node. */
   readonly node: NodeRow | undefined;
   /** Milliseconds since 1970. */
   readonly now: number;
-  /** Why a published port is closed on that node, such as `8080/tcp`; empty: it is open. */
+  /**
+   * Returns why a published port such as `8080/tcp` is closed on that node, or an empty string if
+   * it is open.
+   */
   fault(port: string): string;
 }
 
-/** Says where a connection to a port of a service goes, and why not. Stops after each piece of work. */
-export function* explainPort(view: SwarmView, question: PortQuestion): Generator<void, Explanation> {
+/**
+ * Explains where a connection to a service's port is routed, or why it is not. Yields after each
+ * unit of work.
+ */
+export function* explainPort(view: SwarmView, question: PortQuery): Generator<void, Explanation> {
   const { service, port: asked } = question;
   const { name, id, tasks, omitted } = yield* explain(view, { kind: "service", row: service }, question.now);
   const about = { kind: "port", id, name: `${name}:${asked}` } as const;
-  const port = portOf(service, asked);
-  if (port === undefined) return { ...about, summary: unpublished(view, service), tasks: [], omitted: 0 };
-  const shown = tasks.flatMap((task) => explainedTask(view, view.tasks.get(task.id), { task, port }));
-  const taking = shown.filter(({ takes }) => takes).map(({ task }) => task);
-  return { ...about, summary: summaryOf(port, taking, question), tasks: shown.map(({ task }) => task), omitted };
+  const port = findPort(service, asked);
+  if (port === undefined) return { ...about, summary: describeUnpublished(view, service), tasks: [], omitted: 0 };
+  const shown = tasks.flatMap((task) => explainTaskPort(view, view.tasks.get(task.id), { task, port }));
+  const backends = shown.filter(({ takes }) => takes).map(({ task }) => task);
+  return { ...about, summary: summarizePort(port, backends, question), tasks: shown.map(({ task }) => task), omitted };
 }
 
-function portOf({ endpoint }: ServiceRow, asked: number): PortConfig | undefined {
+function findPort({ endpoint }: ServiceRow, asked: number): PortConfig | undefined {
   return endpoint.ports.find(({ PublishedPort }) => PublishedPort === asked) ?? endpoint.ports.find(({ TargetPort }) => TargetPort === asked);
 }
 
-function unpublished(view: SwarmView, { endpoint, spec }: ServiceRow): string {
+function describeUnpublished(view: SwarmView, { endpoint, spec }: ServiceRow): string {
   const published = endpoint.ports.map(({ PublishedPort, TargetPort }) => `${PublishedPort ?? "a port of each node"} for port ${TargetPort}`);
   const networks = (spec.TaskTemplate.Networks ?? spec.Networks ?? []).flatMap(({ Target = "" }) => view.networks.get(Target)?.spec.Name ?? []);
   const inside = networks.length === 0 ? "" : `; containers on ${networks.join(" and ")} reach all its ports at ${spec.Name}`;
@@ -47,8 +53,8 @@ interface Explained {
   readonly takes: boolean;
 }
 
-/** Tasks that have ended say nothing of a port. */
-function explainedTask(
+/** Explains whether a task accepts connections on the port. Finished tasks are omitted. */
+function explainTaskPort(
   view: SwarmView,
   row: TaskRow | undefined,
   { task, port }: { readonly task: ExplainedTask; readonly port: PortConfig },
@@ -58,34 +64,34 @@ function explainedTask(
   const own = row.status.ports.find(({ TargetPort, Protocol }) => TargetPort === port.TargetPort && (Protocol ?? "tcp") === (port.Protocol ?? "tcp"));
   const isReached = isRunning(row) && isWanted(row) && node !== undefined && node.status.state !== "down";
   if (isReached && own !== undefined)
-    return [{ task: { ...task, text: `Takes connections at ${addressOf(node)}:${own.PublishedPort} on ${task.node}` }, takes: true }];
+    return [{ task: { ...task, text: `Takes connections at ${formatNodeAddress(node)}:${own.PublishedPort} on ${task.node}` }, takes: true }];
   const because = isReached ? `it was started before the port was published` : `${task.text.charAt(0).toLowerCase()}${task.text.slice(1)}`;
   return [{ task: { ...task, text: `Takes no connections: ${because}` }, takes: false }];
 }
 
-function addressOf({ status }: NodeRow): string {
+function formatNodeAddress({ status }: NodeRow): string {
   return status.address.includes(":") ? `[${status.address}]` : status.address;
 }
 
-function summaryOf(port: PortConfig, taking: readonly ExplainedTask[], { node, fault, service }: PortQuestion): string {
+function summarizePort(port: PortConfig, backends: readonly ExplainedTask[], { node, fault, service }: PortQuery): string {
   const { PublishedPort, Protocol = "tcp" } = port;
   const here = node?.description?.Hostname || node?.id;
   const at = `Port ${PublishedPort ?? port.TargetPort}`;
   const isHostMode = port.PublishMode === "host";
   if (isHostMode || service.spec.Labels[LOCAL]?.trim().toLowerCase() === "true") {
     const why = isHostMode ? "it is published with mode=host" : `the service has the label ${LOCAL}`;
-    const nodes = [...new Set(taking.map((task) => task.node))];
+    const nodes = [...new Set(backends.map((task) => task.node))];
     if (here !== undefined && nodes.includes(here)) return `${at} of ${here} leads to the task there alone, since ${why}`;
-    const elsewhere = nodes.length === 0 ? "and no task takes connections" : `such as ${nodes.slice(0, maxNamedNodes).join(", ")}`;
+    const elsewhere = nodes.length === 0 ? "and no task takes connections" : `such as ${nodes.slice(0, MAX_NAMED_NODES).join(", ")}`;
     return `${at} is ${here === undefined ? "open" : `closed on ${here}: since ${why}, it is open`} only on nodes with a task, ${elsewhere}`;
   }
   const closed = fault(`${PublishedPort}/${Protocol}`);
-  if (closed !== "") return `${at} is closed on ${here}: ${closed}. Free it, or ask another node: ${leadsTo(taking)}`;
-  return `${at} of ${here ?? "every node"} ${leadsTo(taking)}`;
+  if (closed !== "") return `${at} is closed on ${here}: ${closed}. Free it, or use another node: ${describeBackends(backends)}`;
+  return `${at} of ${here ?? "every node"} ${describeBackends(backends)}`;
 }
 
-function leadsTo(taking: readonly ExplainedTask[]): string {
-  const [first] = taking;
+function describeBackends(backends: readonly ExplainedTask[]): string {
+  const [first] = backends;
   if (first === undefined) return "leads nowhere: no task takes connections, and clients wait up to ten seconds for one";
-  return taking.length === 1 ? `leads to ${first.name} on ${first.node}` : `leads to ${taking.length} tasks in turns`;
+  return backends.length === 1 ? `leads to ${first.name} on ${first.node}` : `leads to ${backends.length} tasks (round-robin)`;
 }

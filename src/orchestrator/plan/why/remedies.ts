@@ -1,29 +1,31 @@
 import { CAPABILITY_TITLES, type TaskRow } from "../../../model/index.ts";
 import { type ClusterLayout, findUnmet } from "../capabilities.ts";
 import { parseConstraint } from "../constraint.ts";
-import { constraintTest } from "../constraint-match.ts";
-import { allExcluding, type FilterName } from "../filters.ts";
-import { freeOf } from "../generic.ts";
-import { maxNamedNodes } from "../limits.ts";
-import { type Needs, needsOf } from "../needs.ts";
+import { compileConstraints } from "../constraint-match.ts";
+import { listFailingFilters, type FilterName } from "../filters.ts";
+import { getFreeGenericResources } from "../generic-resources.ts";
+import { MAX_NAMED_NODES } from "../limits.ts";
+import { type TaskRequirements, getTaskRequirements } from "../task-requirements.ts";
 import type { Host } from "../node-loads.ts";
 
-interface Lack {
+interface UnmetRequirement {
   readonly task: TaskRow;
-  readonly needs: Needs;
-  /** Nodes that lack the same, and nothing else. */
+  readonly needs: TaskRequirements;
+  /** Nodes that fail exactly the same filters. */
   readonly hosts: readonly Host[];
-  /** Some of them by name. */
+  /** The names of some of these nodes. */
   readonly names: string;
 }
 
-/** What would have to change for a task to fit, on the nodes that lack least. */
+/**
+ * Suggests changes that would make a task schedulable, on the nodes that fail the fewest filters.
+ */
 export function remediesFor(task: TaskRow, hosts: Iterable<Host>, cluster: ClusterLayout): readonly string[] {
-  const needs = needsOf(task, cluster);
+  const needs = getTaskRequirements(task, cluster);
   const groups = new Map<string, { readonly filters: readonly FilterName[]; readonly hosts: Host[] }>();
   for (const host of hosts) {
-    const filters = allExcluding(host, needs);
-    // It fits since: the next plan places it.
+    const filters = listFailingFilters(host, needs);
+    // The task now fits, so the next plan will schedule it.
     if (filters.length === 0) return [];
     const group = groups.get(filters.join()) ?? { filters, hosts: [] };
     groups.set(filters.join(), group);
@@ -31,17 +33,18 @@ export function remediesFor(task: TaskRow, hosts: Iterable<Host>, cluster: Clust
   }
   const [nearest] = [...groups.values()].sort((a, b) => a.filters.length - b.filters.length || b.hosts.length - a.hosts.length);
   if (nearest === undefined) return ["Add a node: the cluster has none that could run it"];
-  // Where one thing is missing, each is a way out; where it is more, all of it has to come about on one node.
-  const ways = nearest.filters.length === 1 ? [...groups.values()].filter(({ filters }) => filters.length === 1) : [nearest];
-  return ways.flatMap(({ filters, hosts: own }) => filters.flatMap((filter) => REMEDIES[filter]({ task, needs, hosts: own, names: namesOf(own) })));
+  // If some nodes fail only one filter, each such group is an alternative. Otherwise all fixes must
+  // apply to the same node.
+  const alternatives = nearest.filters.length === 1 ? [...groups.values()].filter(({ filters }) => filters.length === 1) : [nearest];
+  return alternatives.flatMap(({ filters, hosts: own }) => filters.flatMap((filter) => REMEDIES[filter]({ task, needs, hosts: own, names: formatHostNames(own) })));
 }
 
-const REMEDIES: Readonly<Record<FilterName, (lack: Lack) => readonly string[]>> = {
+const REMEDIES: Readonly<Record<FilterName, (lack: UnmetRequirement) => readonly string[]>> = {
   ready: ({ hosts }) => {
-    const [idle, away] = [hosts.filter(({ node }) => node.status.state === "ready"), hosts.filter(({ node }) => node.status.state !== "ready")];
+    const [idle, unready] = [hosts.filter(({ node }) => node.status.state === "ready"), hosts.filter(({ node }) => node.status.state !== "ready")];
     return [
-      ...(idle.length === 0 ? [] : [`Set ${namesOf(idle)} to active again: ${idle.length === 1 ? "it takes" : "they take"} no new tasks`]),
-      ...(away.length === 0 ? [] : [`Bring ${namesOf(away)} back: ${away.length === 1 ? "it is" : "they are"} not ready`]),
+      ...(idle.length === 0 ? [] : [`Set ${formatHostNames(idle)} to active again: ${idle.length === 1 ? "it takes" : "they take"} no new tasks`]),
+      ...(unready.length === 0 ? [] : [`Bring ${formatHostNames(unready)} back: ${unready.length === 1 ? "it is" : "they are"} not ready`]),
     ];
   },
   capabilities: capabilityRemedies,
@@ -49,9 +52,9 @@ const REMEDIES: Readonly<Record<FilterName, (lack: Lack) => readonly string[]>> 
   plugins: ({ needs, names }) => [`Install the plugins it needs (${needs.plugins.join(", ")}) on ${names}`],
   constraints: ({ task, hosts }) =>
     (task.spec.Placement?.Constraints ?? []).flatMap((text) => {
-      const meets = constraintTest([text]);
+      const meets = compileConstraints([text]);
       const missing = hosts.filter(({ node }) => !meets(node));
-      return missing.length === 0 ? [] : [constraintRemedy(text, namesOf(missing))];
+      return missing.length === 0 ? [] : [constraintRemedy(text, formatHostNames(missing))];
     }),
   platform: ({ needs, names }) => [
     `Use an image for the platform of ${names}: this one is for ${needs.platforms.map(({ OS, Architecture }) => `${OS}/${Architecture}`).join(", ")}`,
@@ -62,8 +65,8 @@ const REMEDIES: Readonly<Record<FilterName, (lack: Lack) => readonly string[]>> 
   "max-replicas": ({ needs }) => [`Allow more than ${needs.maxReplicas} of its tasks on a node, or add a node`],
 };
 
-/** Returns one remedy for each distinct reason, up to `maxNamedNodes` of them. */
-function capabilityRemedies({ needs, hosts }: Lack): readonly string[] {
+/** Returns one remedy for each distinct reason, up to `MAX_NAMED_NODES` of them. */
+function capabilityRemedies({ needs, hosts }: UnmetRequirement): readonly string[] {
   const groups = new Map<string, { readonly title: string; readonly reason: string; readonly hosts: Host[] }>();
   for (const host of hosts) {
     const unmet = findUnmet(host.node, needs.capabilities);
@@ -73,7 +76,7 @@ function capabilityRemedies({ needs, hosts }: Lack): readonly string[] {
     group.hosts.push(host);
     groups.set(key, group);
   }
-  return [...groups.values()].slice(0, maxNamedNodes).map((group) => `Enable ${group.title} on ${namesOf(group.hosts)}: ${group.reason}`);
+  return [...groups.values()].slice(0, MAX_NAMED_NODES).map((group) => `Enable ${group.title} on ${formatHostNames(group.hosts)}: ${group.reason}`);
 }
 
 const NODE_LABEL = "node.labels.";
@@ -84,18 +87,18 @@ function constraintRemedy(text: string, names: string): string {
   const { key, equal, value } = constraint;
   if (!key.toLowerCase().startsWith(NODE_LABEL)) return `Change the constraint ${text}, or add a node that meets it`;
   const label = `${key.slice(NODE_LABEL.length)}=${value}`;
-  return `${equal ? `Give ${names} the label ${label}` : `Take the label ${label} from ${names}`}, or change the constraint ${text}`;
+  return `${equal ? `Give ${names} the label ${label}` : `Remove the label ${label} from ${names}`}, or change the constraint ${text}`;
 }
 
-function resourceRemedies({ needs, hosts }: Lack): readonly string[] {
+function resourceRemedies({ needs, hosts }: UnmetRequirement): readonly string[] {
   const memory = (host: Host): Amount => ({ total: host.node.description?.Resources.MemoryBytes ?? 0, taken: host.memoryBytes });
   const cpus = (host: Host): Amount => ({ total: host.node.description?.Resources.NanoCPUs ?? 0, taken: host.nanoCpus });
   return [
     ...resourceRemedy(hosts, needs.memoryBytes, { amountOf: memory, text: (bytes) => `${Math.ceil(bytes / 2 ** 20)} MiB of memory` }),
     ...resourceRemedy(hosts, needs.nanoCpus, { amountOf: cpus, text: (nanos) => `${Math.ceil(nanos / 1e7) / 100} CPUs` }),
     ...[...needs.generic].flatMap(([kind, wanted]) => {
-      const most = Math.max(...hosts.map((host) => freeOf(host, kind).amount));
-      return wanted <= most ? [] : [`Free ${wanted - most} of ${kind} on a node, or add a node that has ${wanted}`];
+      const maxFree = Math.max(...hosts.map((host) => getFreeGenericResources(host, kind).amount));
+      return wanted <= maxFree ? [] : [`Free ${wanted - maxFree} of ${kind} on a node, or add a node that has ${wanted}`];
     }),
   ];
 }
@@ -111,7 +114,7 @@ interface Resource {
 }
 
 function resourceRemedy(hosts: readonly Host[], wanted: number, { amountOf, text }: Resource): readonly string[] {
-  const amounts = hosts.map((host) => ({ name: nameOf(host), ...amountOf(host) }));
+  const amounts = hosts.map((host) => ({ name: getHostName(host), ...amountOf(host) }));
   const [freest] = amounts.sort((a, b) => b.total - b.taken - (a.total - a.taken));
   if (freest === undefined || wanted <= freest.total - freest.taken) return [];
   const largest = Math.max(...amounts.map(({ total }) => total));
@@ -120,12 +123,12 @@ function resourceRemedy(hosts: readonly Host[], wanted: number, { amountOf, text
   return [`Free ${text(wanted - free)} on ${freest.name}, reserve less than ${text(wanted)}, or add a node`];
 }
 
-export function nameOf({ node }: Host): string {
+export function getHostName({ node }: Host): string {
   return node.description?.Hostname || node.id;
 }
 
-function namesOf(hosts: readonly Host[]): string {
-  const names = hosts.slice(0, maxNamedNodes).map(nameOf);
-  if (hosts.length > maxNamedNodes) return `${names.join(", ")} or one of ${hosts.length - maxNamedNodes} others`;
+function formatHostNames(hosts: readonly Host[]): string {
+  const names = hosts.slice(0, MAX_NAMED_NODES).map(getHostName);
+  if (hosts.length > MAX_NAMED_NODES) return `${names.join(", ")} or one of ${hosts.length - MAX_NAMED_NODES} others`;
   return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} or ${names.at(-1)}`;
 }

@@ -1,40 +1,46 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { type AclChange, type AclFound, MANAGEMENT_POLICY_ID } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
-import { oneRow } from "./read.ts";
-import { newIds } from "./tokens.ts";
+import { readAclRow } from "./read.ts";
+import { allocateTokenIds } from "./tokens.ts";
 import { writeAcl } from "./write.ts";
 
-/** Consul api-docs, ACL: bootstrap. Once, or again when the file that resets it names the index of the last time. */
-export async function bootstrap(context: ServerContext): Promise<AclFound> {
+/**
+ * Creates the initial management token. Succeeds only once, unless the reset file contains the
+ * index of the previous bootstrap.
+ */
+export async function bootstrapAcl(context: ServerContext): Promise<AclFound> {
   const { state, settings } = context;
   const last = state.acl.bootstrapIndex;
   const reset = settings.access?.reset;
-  if (last !== 0 && (await reset?.read()) !== last) throw noLongerAllowed(last);
-  const ids = newIds(context);
+  if (last !== 0 && (await reset?.read()) !== last) throw bootstrapNotAllowedError(last);
+  const ids = allocateTokenIds(context);
   try {
-    await writeAcl(context, [managementToken(ids, "Bootstrap Token (Global Management)"), ...onlyOne(context)]);
+    await writeAcl(context, [buildManagementToken(ids, "Bootstrap Token (Global Management)"), ...buildConflictGuard(context)]);
   } catch (error) {
     if (!(error instanceof KvorumError) || error.code !== "conflict") throw error;
-    throw noLongerAllowed(state.acl.bootstrapIndex);
+    throw bootstrapNotAllowedError(state.acl.bootstrapIndex);
   }
   await reset?.remove();
-  return oneRow(state, "aclTokens", ids.id);
+  return readAclRow(state, "aclTokens", ids.id);
 }
 
-function noLongerAllowed(last: number): KvorumError {
+function bootstrapNotAllowedError(last: number): KvorumError {
   return new KvorumError("permission-denied", `Permission denied: ACL bootstrap no longer allowed (reset index: ${last})`);
 }
 
-/** Of two who ask at the same moment the later one finds this row changed. */
-function onlyOne({ state }: ServerContext): readonly AclChange[] {
+/**
+ * Returns a no-op write to the management policy, so that the later of two concurrent bootstraps
+ * conflicts.
+ */
+function buildConflictGuard({ state }: ServerContext): readonly AclChange[] {
   const policy = state.acl.get("aclPolicies", MANAGEMENT_POLICY_ID).value;
-  if (policy === undefined) throw new KvorumError("unavailable", "Access control is not ready yet: ask again");
+  if (policy === undefined) throw new KvorumError("unavailable", "The ACL system is not initialized yet; try again");
   const { createIndex, modifyIndex, createdAt, updatedAt, ...put } = policy;
   return [{ table: "aclPolicies", seen: modifyIndex, put }];
 }
 
-export function managementToken(ids: { readonly id: string; readonly secretId: string }, description: string): AclChange {
-  const nothing = { serviceIdentities: [], nodeIdentities: [], roles: [], local: false, authMethod: "", expiresAt: undefined, legacyRules: "" };
-  return { table: "aclTokens", seen: 0, put: { ...ids, ...nothing, description, policies: [{ id: MANAGEMENT_POLICY_ID }], legacyType: "management" } };
+export function buildManagementToken(ids: { readonly id: string; readonly secretId: string }, description: string): AclChange {
+  const defaults = { serviceIdentities: [], nodeIdentities: [], roles: [], local: false, authMethod: "", expiresAt: undefined, legacyRules: "" };
+  return { table: "aclTokens", seen: 0, put: { ...ids, ...defaults, description, policies: [{ id: MANAGEMENT_POLICY_ID }], legacyType: "management" } };
 }

@@ -2,27 +2,27 @@ import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
 import type { RequestOf } from "../../../model/index.ts";
 import { interpolate } from "../../access/interpolate.ts";
 import type { ServerContext } from "../../context.ts";
-import type { Identity } from "../../logins-port.ts";
-import { newIds } from "./tokens.ts";
-import { writeRow } from "./write.ts";
+import type { LoginIdentity } from "../../auth-method-service.ts";
+import { allocateTokenIds } from "./tokens.ts";
+import { writeAclRow } from "./write.ts";
 
-/** A name goes into filter expressions: with quotes in it, an agent could write its own. */
+/** Node names are interpolated into filter expressions, so quotes would allow injection. */
 const NODE_NAME = /^[\w.-]{1,128}$/;
 
 /**
- * Checks the signed token of an agent that asks for its settings, and gives it an access token of its own, empty without access control. Consul docs,
- * `auto_config`. Throws `permission-denied` with Consul's texts.
+ * Verifies an agent's `auto_config` JWT and issues an ACL token for it (empty if ACLs are
+ * disabled). Throws `permission-denied` with Consul's messages.
  */
-export async function introduce(context: ServerContext, { node, bearerToken }: RequestOf<"Acl.Introduce">): Promise<{ readonly secretId: string }> {
+export async function authorizeAutoConfig(context: ServerContext, { node, bearerToken }: RequestOf<"Acl.Introduce">): Promise<{ readonly secretId: string }> {
   const { introductions, datacenter } = context.settings;
   if (introductions === undefined) throw new KvorumError("permission-denied", "Permission denied: Auto Config is disabled");
-  if (!NODE_NAME.test(node)) throw new KvorumError("permission-denied", `Permission denied: ${JSON.stringify(node)} is no name for an agent`);
-  const who = await authenticated(context, introductions.method, bearerToken);
+  if (!NODE_NAME.test(node)) throw new KvorumError("permission-denied", `Permission denied: ${JSON.stringify(node)} is not a valid node name`);
+  const identity = await authenticateJwt(context, introductions.method, bearerToken);
   const expected = introductions.claimAssertions.map((assertion) => interpolate(assertion, { node, segment: "" }));
-  if (!expected.every((selector) => selector !== undefined && who.matches(selector)))
+  if (!expected.every((selector) => selector !== undefined && identity.matches(selector)))
     throw new KvorumError("permission-denied", "Permission denied: Failed JWT claim assertion");
   if (!context.access.settings.enabled) return { secretId: "" };
-  const ids = newIds(context);
+  const ids = allocateTokenIds(context);
   const put = {
     ...ids,
     description: `Auto Config Token for Node ${JSON.stringify(node)}`,
@@ -36,11 +36,11 @@ export async function introduce(context: ServerContext, { node, bearerToken }: R
     legacyType: "",
     legacyRules: "",
   } as const;
-  await writeRow(context, { table: "aclTokens", seen: 0, put });
+  await writeAclRow(context, { table: "aclTokens", seen: 0, put });
   return { secretId: ids.secretId };
 }
 
-async function authenticated({ logins }: ServerContext, config: Readonly<Record<string, unknown>>, bearerToken: string): Promise<Identity> {
+async function authenticateJwt({ logins }: ServerContext, config: Readonly<Record<string, unknown>>, bearerToken: string): Promise<LoginIdentity> {
   try {
     return await logins.authenticate({ type: "jwt", config }, bearerToken);
   } catch (error) {

@@ -1,7 +1,10 @@
 import type { RequestOf, WriteOptions } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 
-/** Whether a write is for the datacenter that others copy access control from: all but what is valid here alone. */
+/**
+ * Returns true if the write must be forwarded to the primary datacenter, which is the case for
+ * everything but datacenter-local objects.
+ */
 export function writesToPrimary({ state, access }: ServerContext, { input }: RequestOf<"Acl.Write">): boolean {
   if (access.settings.primary === undefined) return false;
   switch (input.kind) {
@@ -22,7 +25,7 @@ export function deletesInPrimary({ state, access }: ServerContext, { table, id }
   return table === "aclPolicies" || table === "aclRoles" || (table === "aclTokens" && state.acl.get(table, id).value?.local !== true);
 }
 
-/** The same request, for a datacenter to answer as its own. */
-export function toOwn<R extends { readonly options: WriteOptions }>(request: R): R {
+/** Clears the request's datacenter so that the receiver handles it locally. */
+export function withoutDatacenter<R extends { readonly options: WriteOptions }>(request: R): R {
   return { ...request, options: { ...request.options, datacenter: "" } };
 }

@@ -2,11 +2,11 @@ import { unreachable } from "../../../lib/util/assert.ts";
 import type { AclFound, RequestOf } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { cloneLegacyToken, writeLegacyToken } from "./legacy.ts";
-import { deleteMethod, writeMethod, writeRule } from "./methods.ts";
+import { deleteAuthMethod, writeAuthMethod, writeBindingRule } from "./methods.ts";
 import { deletePolicy, deleteRole, writePolicy, writeRole } from "./policies.ts";
-import { checkId, LOOKED_UP } from "./read.ts";
+import { checkAclId, ACL_LOOKUP_NAMES } from "./read.ts";
 import { cloneToken, deleteToken, writeToken } from "./tokens.ts";
-import { deleteRow } from "./write.ts";
+import { deleteAclRow } from "./write.ts";
 
 export async function writeAcl(context: ServerContext, { input }: RequestOf<"Acl.Write">): Promise<AclFound> {
   switch (input.kind) {
@@ -19,9 +19,9 @@ export async function writeAcl(context: ServerContext, { input }: RequestOf<"Acl
     case "role":
       return writeRole(context, input.role);
     case "method":
-      return writeMethod(context, input.method);
+      return writeAuthMethod(context, input.method);
     case "rule":
-      return writeRule(context, input.rule);
+      return writeBindingRule(context, input.rule);
     case "legacy":
       return writeLegacyToken(context, input.token);
     case "legacy-clone":
@@ -33,7 +33,7 @@ export async function writeAcl(context: ServerContext, { input }: RequestOf<"Acl
 
 export async function deleteAcl(context: ServerContext, request: RequestOf<"Acl.Delete">): Promise<void> {
   const { table, id } = request;
-  if (table === "aclPolicies" || table === "aclRoles" || table === "aclBindingRules") checkId(LOOKED_UP[table], id);
+  if (table === "aclPolicies" || table === "aclRoles" || table === "aclBindingRules") checkAclId(ACL_LOOKUP_NAMES[table], id);
   switch (table) {
     case "aclTokens":
       return deleteToken(context, request);
@@ -42,9 +42,9 @@ export async function deleteAcl(context: ServerContext, request: RequestOf<"Acl.
     case "aclRoles":
       return deleteRole(context, id);
     case "aclAuthMethods":
-      return deleteMethod(context, id);
+      return deleteAuthMethod(context, id);
     case "aclBindingRules":
-      return context.state.acl.get(table, id).value === undefined ? undefined : deleteRow(context, table, id);
+      return context.state.acl.get(table, id).value === undefined ? undefined : deleteAclRow(context, table, id);
     default:
       return unreachable(table);
   }

@@ -4,16 +4,16 @@ import { TOPIC } from "../topics.ts";
 import type { ObjectTable } from "./table.ts";
 
 const links = list(record<{ readonly id: string }>({ id: text }));
-/** Looks at these members and lets all others pass. */
-const withMembers = (members: Readonly<Record<string, (value: unknown, path: string) => unknown>>) => (value: unknown, path: string) => {
+/** Returns a validator that checks the listed fields and ignores all others. */
+const validateFields = (members: Readonly<Record<string, (value: unknown, path: string) => unknown>>) => (value: unknown, path: string) => {
   const row = dictionary(plain)(value, path);
   for (const [name, shape] of Object.entries(members)) shape(row[name], `${path}.${name}`);
 };
 
-/** Access control: tokens by their secrets, policies and roles by their names. */
+/** The ACL tables. Tokens are unique by secret, and policies and roles by name. */
 export const ACL_TABLES: { readonly [T in AclTable]: ObjectTable<AclRows[T]> } = {
   aclTokens: {
-    shape: withMembers({ secretId: text, policies: links, roles: links, authMethod: text, legacyType: oneOf("", "client", "management") }),
+    shape: validateFields({ secretId: text, policies: links, roles: links, authMethod: text, legacyType: oneOf("", "client", "management") }),
     unique: ({ secretId }) => [secretId],
     groups: ({ id: accessor, policies, roles, authMethod }) => [
       // A client may have chosen an accessor in upper case.
@@ -24,12 +24,12 @@ export const ACL_TABLES: { readonly [T in AclTable]: ObjectTable<AclRows[T]> } =
     ],
     topics: (before, after) => (before === undefined && after?.legacyType === "management" ? [TOPIC.aclBootstrap] : []),
   },
-  aclPolicies: { shape: withMembers({ name: text, rules: text, datacenters: list(text) }), unique: ({ name }) => [name] },
+  aclPolicies: { shape: validateFields({ name: text, rules: text, datacenters: list(text) }), unique: ({ name }) => [name] },
   aclRoles: {
-    shape: withMembers({ name: text, policies: links }),
+    shape: validateFields({ name: text, policies: links }),
     unique: ({ name }) => [name],
     groups: ({ policies }) => policies.map(({ id }) => ["policy", id]),
   },
-  aclAuthMethods: { shape: withMembers({ type: text, config: optional(dictionary(plain)) }) },
-  aclBindingRules: { shape: withMembers({ authMethod: text, bindName: text }), groups: ({ authMethod }) => [["method", authMethod]] },
+  aclAuthMethods: { shape: validateFields({ type: text, config: optional(dictionary(plain)) }) },
+  aclBindingRules: { shape: validateFields({ authMethod: text, bindName: text }), groups: ({ authMethod }) => [["method", authMethod]] },
 };

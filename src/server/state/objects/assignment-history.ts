@@ -1,16 +1,19 @@
 import type { TreeView } from "../../../lib/util/cow-tree.ts";
-import { assignmentLoadMs, assignmentPausePerNodeMs, calmAssignmentLoad, maxAssignmentHistory, maxAssignmentPauseMs } from "../limits.ts";
+import { ASSIGNMENT_LOAD_DECAY_MS, ASSIGNMENT_PAUSE_PER_NODE_MS, ASSIGNMENT_LOAD_THRESHOLD, MAX_ASSIGNMENT_HISTORY, MAX_ASSIGNMENT_PAUSE_MS } from "../limits.ts";
 
 interface Changes {
   readonly indexes: number[];
   readonly taskIds: string[];
 }
 
-/** Which tasks of each node have changed lately, so that a node is told those alone. Each server keeps its own; it is empty after a start and after a restore. */
+/**
+ * Tracks recent task changes per node, so that nodes can receive incremental updates. It is not
+ * replicated, and is empty after a restart or restore.
+ */
 export class AssignmentHistory {
   readonly #byNode = new Map<string, Changes>();
   readonly #nodes: TreeView<unknown>;
-  /** Recent changes on all nodes, as of `#loadAt`. */
+  /** Decaying count of recent changes on all nodes, as of `#loadAt`. */
   #load = 0;
   #loadAt = 0;
 
@@ -18,14 +21,14 @@ export class AssignmentHistory {
     this.#nodes = nodes;
   }
 
-  /** How long a node should wait between two questions. */
+  /** How long a node should wait between polls. */
   get pauseMs(): number {
-    return Math.round(Math.max(0, Math.min(this.#load - calmAssignmentLoad, this.#nodes.size * assignmentPausePerNodeMs, maxAssignmentPauseMs)));
+    return Math.round(Math.max(0, Math.min(this.#load - ASSIGNMENT_LOAD_THRESHOLD, this.#nodes.size * ASSIGNMENT_PAUSE_PER_NODE_MS, MAX_ASSIGNMENT_PAUSE_MS)));
   }
 
-  /** Takes the time of a command, by its leader's clock. */
+  /** Decays the load to a command's timestamp, which comes from the leader's clock. */
   advance(at: number): void {
-    this.#load *= Math.exp(-Math.abs(at - this.#loadAt) / assignmentLoadMs);
+    this.#load *= Math.exp(-Math.abs(at - this.#loadAt) / ASSIGNMENT_LOAD_DECAY_MS);
     this.#loadAt = at;
   }
 
@@ -36,9 +39,9 @@ export class AssignmentHistory {
       if (this.#nodes.get(nodeId) !== undefined) this.#byNode.set(nodeId, { indexes: [index], taskIds: [taskId] });
       return;
     }
-    if (changes.indexes.length === maxAssignmentHistory) {
-      changes.indexes.splice(0, maxAssignmentHistory / 2);
-      changes.taskIds.splice(0, maxAssignmentHistory / 2);
+    if (changes.indexes.length === MAX_ASSIGNMENT_HISTORY) {
+      changes.indexes.splice(0, MAX_ASSIGNMENT_HISTORY / 2);
+      changes.taskIds.splice(0, MAX_ASSIGNMENT_HISTORY / 2);
     }
     changes.indexes.push(index);
     changes.taskIds.push(taskId);
@@ -48,8 +51,11 @@ export class AssignmentHistory {
     this.#byNode.delete(nodeId);
   }
 
-  /** Ids of the tasks that have changed after the change at this index. `undefined`: no such change is remembered. */
-  after(nodeId: string, index: number): ReadonlySet<string> | undefined {
+  /**
+   * Returns the IDs of the tasks that changed after the change at `index`, or `undefined` if that
+   * change is no longer in the history.
+   */
+  changedSince(nodeId: string, index: number): ReadonlySet<string> | undefined {
     const changes = this.#byNode.get(nodeId);
     const at = changes?.indexes.lastIndexOf(index) ?? -1;
     return at === -1 ? undefined : new Set(changes?.taskIds.slice(at + 1));

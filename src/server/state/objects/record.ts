@@ -5,20 +5,21 @@ import { OBJECT_TABLE_NAMES, OBJECT_TABLES } from "./tables.ts";
 type Row = ObjectRows[ObjectTableName];
 const cells: Shape<readonly unknown[]> = list(plain);
 
-/** A row from its record in a snapshot: table and row. */
-export function objectRecord(value: unknown): readonly [ObjectTableName, Row] {
-  const [name, given] = cells(value, "object");
+/** Decodes a snapshot record into its table name and row. */
+export function decodeObjectRecord(value: unknown): readonly [ObjectTableName, Row] {
+  const [name, raw] = cells(value, "object");
   const table = oneOf<ObjectTableName>(...OBJECT_TABLE_NAMES)(name, "object.table");
-  const found = rowShape(table, given, table);
+  const found = decodeObjectRow(table, raw, table);
   for (const field of ["createIndex", "modifyIndex", "createdAt", "updatedAt"]) whole(found[field], `${table}.${field}`);
   return [table, found as unknown as Row];
 }
 
-/** A row of this table as it came. */
-export function rowShape(table: ObjectTableName, value: unknown, path: string): Readonly<Record<string, unknown>> {
-  const given = object(value, path);
-  const id = text(given["id"], `${path}.id`);
+/** Validates a decoded row of the given table. */
+export function decodeObjectRow(table: ObjectTableName, value: unknown, path: string): Readonly<Record<string, unknown>> {
+  const raw = object(value, path);
+  const id = text(raw["id"], `${path}.id`);
   if (id === "") return wrong("an id", `${path}.id`);
-  OBJECT_TABLES[table].shape(given, path);
-  return Object.assign(given, { id }); // the same text, as a flat string: it is the key of a tree
+  OBJECT_TABLES[table].shape(raw, path);
+  // store a flat copy of the string, because it is used as a tree key
+  return Object.assign(raw, { id });
 }

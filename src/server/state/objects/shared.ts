@@ -1,30 +1,36 @@
 import { list, object, optional, plain, wrong } from "../../../lib/util/shape.ts";
 import { shareEqual } from "../../../lib/util/share-equal.ts";
 
-/** What tasks of a service have in common, and is large. None of it is ever a number. */
-const SHARED = ["spec", "serviceLabels", "ports"] as const;
+/**
+ * Large fields that the tasks of a service have in common. Their values are never numbers, so a
+ * number can serve as a reference.
+ */
+const SHARED_FIELDS = ["spec", "serviceLabels", "ports"] as const;
 
 /**
- * A batch as the log has it: what tasks in it have in common stands there once, and in each task the place of it. So it is read faster, and takes less memory
- * afterwards.
+ * Deduplicates a batch for the log. Values shared by tasks are stored once and referenced by index,
+ * which speeds up decoding and saves memory.
  */
-export function withShared<Batch extends { readonly changes: readonly object[] }>(batch: Batch): object {
-  const places = new Map<unknown, number>();
-  const placeOf = (value: unknown): number => {
-    const place = places.get(value) ?? places.size;
-    places.set(value, place);
-    return place;
+export function packSharedFields<Batch extends { readonly changes: readonly object[] }>(batch: Batch): object {
+  const indexes = new Map<unknown, number>();
+  const intern = (value: unknown): number => {
+    const index = indexes.get(value) ?? indexes.size;
+    indexes.set(value, index);
+    return index;
   };
-  const changes = batch.changes.map((change) => (isTask(change) ? { ...change, put: mapShared({ ...change.put }, placeOf) } : change));
-  return places.size === 0 ? batch : { ...batch, changes, shared: [...places.keys()] };
+  const changes = batch.changes.map((change) => (isTask(change) ? { ...change, put: mapShared({ ...change.put }, intern) } : change));
+  return indexes.size === 0 ? batch : { ...batch, changes, shared: [...indexes.keys()] };
 }
 
-/** The batch as it was, made in place from what was decoded. Tasks hold the same object where they have it in common. */
-export function withoutShared(batch: unknown, path: string): unknown {
+/**
+ * Reverses `packSharedFields` in place on a decoded batch. Tasks that share a value reference the
+ * same object.
+ */
+export function unpackSharedFields(batch: unknown, path: string): unknown {
   const { shared, ...rest } = object(batch, path);
   const values = optional(list(plain))(shared, `${path}.shared`);
   if (values === undefined) return batch;
-  const valueAt = (place: unknown): unknown => (typeof place === "number" ? (values[place] ?? wrong("a place in the list", `${path}.shared`)) : place);
+  const valueAt = (index: unknown): unknown => (typeof index === "number" ? (values[index] ?? wrong("a valid list index", `${path}.shared`)) : index);
   let previous: unknown;
   for (const change of list((item) => item)(rest["changes"], `${path}.changes`)) {
     if (isTask(change)) previous = shareEqual(mapShared(change.put, valueAt), previous);
@@ -37,6 +43,6 @@ function isTask(change: unknown): change is { readonly put: Record<string, unkno
 }
 
 function mapShared(task: Record<string, unknown>, map: (value: unknown) => unknown): Record<string, unknown> {
-  for (const member of SHARED) task[member] = map(task[member]);
+  for (const member of SHARED_FIELDS) task[member] = map(task[member]);
   return task;
 }

@@ -4,18 +4,18 @@ import { TOPIC } from "../topics.ts";
 import type { ObjectTable } from "./table.ts";
 
 const named: Shape<unknown> = (value, path) => text(object(object(value, path)["spec"], `${path}.spec`)["Name"], `${path}.spec.Name`);
-/** Names are those of DNS, so no two differ in the case of letters alone. */
+/** Names are used in DNS, so they must be unique regardless of case. */
 const byName = { shape: named, unique: ({ spec }: { readonly spec: { readonly Name: string } }) => [spec.Name.toLowerCase()] };
 
 const NONE: readonly string[] = [];
 
-/** What the orchestrator knows. */
+/** The orchestrator's tables. */
 export const SWARM_OBJECTS: { readonly [T in SwarmTable]: ObjectTable<SwarmRows[T]> } = {
   clusters: byName,
   nodes: { shape: (value, path) => object(object(value, path)["spec"], `${path}.spec`), topics: nodeTopics },
-  services: { ...byName, happened: deployed },
+  services: { ...byName, happened: toDeploymentEvent },
   tasks: {
-    shape: taskShape,
+    shape: validateTask,
     groups: ({ serviceId, nodeId, networks }) => [
       ["service", serviceId],
       ...(nodeId === "" ? [] : [["node", nodeId] as const]),
@@ -23,13 +23,16 @@ export const SWARM_OBJECTS: { readonly [T in SwarmTable]: ObjectTable<SwarmRows[
     ],
     topics: taskTopics,
   },
-  networks: { ...byName, topics: topicsOfNetwork },
+  networks: { ...byName, topics: networkRowTopics },
   secrets: byName,
   configs: byName,
 };
 
-/** A user's change of a service, or a step of its update; what the leader notes besides is no news. */
-function deployed(before: ServiceRow | undefined, after: ServiceRow | undefined): Happening | undefined {
+/**
+ * Returns the journal event for a user's change to a service or a step of its update. Ignores the
+ * leader's own bookkeeping.
+ */
+function toDeploymentEvent(before: ServiceRow | undefined, after: ServiceRow | undefined): Happening | undefined {
   const service = (after ?? before)?.spec.Name ?? "";
   if (before === undefined || after === undefined) return { kind: "deployment", service, change: after === undefined ? "removed" : "created", message: "" };
   const { updateStatus } = after;
@@ -39,7 +42,7 @@ function deployed(before: ServiceRow | undefined, after: ServiceRow | undefined)
   return isUnchanged ? undefined : { kind: "deployment", service, change: "changed", message: "" };
 }
 
-function taskShape(value: unknown, path: string): void {
+function validateTask(value: unknown, path: string): void {
   const row = object(value, path);
   for (const field of ["serviceId", "nodeId", "desiredState"]) text(row[field], `${path}.${field}`);
   for (const field of ["spec", "status"]) object(row[field], `${path}.${field}`);
@@ -51,36 +54,42 @@ function nodeTopics(before: NodeRow | undefined, after: NodeRow | undefined): re
   return same ? moved : [...moved, TOPIC.assignments((before ?? after)?.id ?? "")];
 }
 
-function topicsOfNetwork(before: NetworkRow | undefined, after: NetworkRow | undefined): readonly string[] {
+function networkRowTopics(before: NetworkRow | undefined, after: NetworkRow | undefined): readonly string[] {
   const one = after ?? before;
   const nodes = new Set([before, after].flatMap((row) => (row?.containers ?? []).map(({ nodeId }) => nodeId)));
   const isSame = before?.ipam.Config.length === after?.ipam.Config.length;
   return [TOPIC.network(one?.id ?? ""), ...[...nodes].map(TOPIC.assignments), ...(one?.spec.Attachable === true && !isSame ? [TOPIC.attachable] : [])];
 }
 
-/** States of tasks that the scheduler has found no node for yet. */
+/** Task states before the scheduler assigns a node. */
 const UNASSIGNED: ReadonlySet<TaskState> = new Set<TaskState>(["new", "allocated", "pending"]);
 
-/** Whether it is its node's to run. One that belongs to a node, as it is of a global service, may not fit there. */
+/**
+ * Returns true if the task is assigned to its node. A global service's task has a node ID before
+ * the scheduler confirms that it fits.
+ */
 export function isAssigned({ nodeId, status }: TaskRow): boolean {
   return nodeId !== "" && !UNASSIGNED.has(status.state);
 }
 
-/** States of tasks that have given up their addresses. */
+/** Task states in which the task has released its addresses. */
 const ENDED: ReadonlySet<TaskState> = new Set<TaskState>(["complete", "shutdown", "failed", "rejected", "remove", "orphaned"]);
 
-/** Whether it is reached on its networks, or about to be. */
+/** Returns true if the task is, or is about to be, reachable on its networks. */
 export function isOnNetworks(task: TaskRow): boolean {
   return isAssigned(task) && !ENDED.has(task.status.state);
 }
 
 function taskTopics(before: TaskRow | undefined, after: TaskRow | undefined): readonly string[] {
-  const ofNetworks = networkTopics(before, after);
-  const ofNodes = reassignedNodes(before, after).map(TOPIC.assignments);
-  return ofNetworks.length === 0 ? ofNodes : [...ofNodes, ...ofNetworks];
+  const forNetworks = networkTopics(before, after);
+  const forNodes = reassignedNodes(before, after).map(TOPIC.assignments);
+  return forNetworks.length === 0 ? forNodes : [...forNodes, ...forNetworks];
 }
 
-/** Others wait for whom they can reach, not for what becomes of him. */
+/**
+ * Returns the network topics that a task change affects. Watchers care about reachability, not
+ * about other status changes.
+ */
 function networkTopics(before: TaskRow | undefined, after: TaskRow | undefined): readonly string[] {
   if ((before?.networks.length ?? 0) + (after?.networks.length ?? 0) === 0) return NONE;
   const present = [before, after].flatMap((task) => (task !== undefined && isOnNetworks(task) ? [task] : []));
@@ -89,16 +98,19 @@ function networkTopics(before: TaskRow | undefined, after: TaskRow | undefined):
   return [...new Set(present.flatMap(({ networks }) => networks.map(({ networkId }) => networkId)))].map(TOPIC.network);
 }
 
-/** Nodes whose work this change concerns. An agent waits for work, not for the echo of what it reported itself. */
+/**
+ * Returns the nodes whose assignments this change affects. Excludes status changes, so that an
+ * agent is not woken by its own reports.
+ */
 export function reassignedNodes(before: TaskRow | undefined, after: TaskRow | undefined): readonly string[] {
-  const had = before !== undefined && isAssigned(before) ? before : undefined;
-  const has = after !== undefined && isAssigned(after) ? after : undefined;
-  if (had !== undefined && has !== undefined && isSameWork(had, has)) return NONE;
-  if (had === undefined) return has === undefined ? NONE : [has.nodeId];
-  return has === undefined || has.nodeId === had.nodeId ? [had.nodeId] : [had.nodeId, has.nodeId];
+  const previous = before !== undefined && isAssigned(before) ? before : undefined;
+  const current = after !== undefined && isAssigned(after) ? after : undefined;
+  if (previous !== undefined && current !== undefined && isSameAssignment(previous, current)) return NONE;
+  if (previous === undefined) return current === undefined ? NONE : [current.nodeId];
+  return current === undefined || current.nodeId === previous.nodeId ? [previous.nodeId] : [previous.nodeId, current.nodeId];
 }
 
-function isSameWork(a: TaskRow, b: TaskRow): boolean {
+function isSameAssignment(a: TaskRow, b: TaskRow): boolean {
   return a.nodeId === b.nodeId && a.desiredState === b.desiredState && a.notBefore === b.notBefore && a.specIndex === b.specIndex && hasSameAddresses(a, b);
 }
 

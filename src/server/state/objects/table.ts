@@ -1,23 +1,29 @@
 import type { Shape } from "../../../lib/util/shape.ts";
 import type { AclRows, Happening, SwarmRows } from "../../../model/index.ts";
 
-/** Rows of all generic tables, each by its table's name. */
+/** The row type of each object table. */
 export type ObjectRows = SwarmRows & AclRows;
 export type ObjectTableName = keyof ObjectRows;
 
 /**
- * Everything that the state has to know of one table. Writing, watching, snapshots and restores follow from it: a new table is one of these and one line in
- * `tables.ts`.
+ * The definition of an object table, from which writes, watches, snapshots and restores are
+ * derived. To add a table, define one and list it in `tables.ts`.
  */
 export interface ObjectTable<Row> {
-  /** What tables and indexes rest on; who writes rows (the leader alone) has checked all else. */
+  /** Validates only the fields that indexes depend on. The leader has validated the rest. */
   readonly shape: Shape<unknown>;
-  /** Texts that no other row of the table may have: its name, a secret. The first one is how people call it. */
+  /**
+   * Returns the values that must be unique in the table, such as a name or secret. The first is the
+   * row's display name.
+   */
   readonly unique?: (row: Row) => readonly string[];
-  /** By what else its rows are found: the name of a group, and which one. */
+  /** Returns the row's secondary index entries as pairs of group name and value. */
   readonly groups?: (row: Row) => readonly (readonly [group: string, of: string])[];
-  /** Topics that a change moves besides that of the table; `after` is missing when the row is removed. */
+  /**
+   * Returns the topics that a change notifies, in addition to the table's own. `after` is undefined
+   * for a deletion.
+   */
   readonly topics?: (before: Row | undefined, after: Row | undefined) => readonly string[];
-  /** What a journal is to say of a change, if anything. */
+  /** Returns the journal event for a change, if any. */
   readonly happened?: (before: Row | undefined, after: Row | undefined) => Happening | undefined;
 }

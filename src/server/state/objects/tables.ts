@@ -2,6 +2,6 @@ import { ACL_TABLES } from "./acl.ts";
 import { SWARM_OBJECTS } from "./swarm.ts";
 import type { ObjectRows, ObjectTable, ObjectTableName } from "./table.ts";
 
-/** All generic tables, in the order in which a snapshot has them. */
+/** All object tables, in snapshot order. */
 export const OBJECT_TABLES: { readonly [T in ObjectTableName]: ObjectTable<ObjectRows[T]> } = { ...SWARM_OBJECTS, ...ACL_TABLES };
 export const OBJECT_TABLE_NAMES = Object.keys(OBJECT_TABLES) as readonly ObjectTableName[];

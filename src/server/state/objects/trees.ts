@@ -2,43 +2,49 @@ import { CowTree } from "../../../lib/util/cow-tree.ts";
 import { decodeMsgpack } from "../../../lib/util/msgpack.ts";
 import { shareEqual } from "../../../lib/util/share-equal.ts";
 import type { ChunkWriter } from "../snapshot-writer.ts";
-import { type Stored, written } from "../tables/table.ts";
+import { type SnapshotTable, createRowWriter } from "../tables/table.ts";
 import { AssignmentHistory } from "./assignment-history.ts";
-import { objectRecord } from "./record.ts";
+import { decodeObjectRecord } from "./record.ts";
 import { RowEncoder } from "./row-encoder.ts";
 import type { ObjectRows, ObjectTable, ObjectTableName } from "./table.ts";
 import { OBJECT_TABLE_NAMES, OBJECT_TABLES } from "./tables.ts";
 
 type Row = ObjectRows[ObjectTableName];
 
-/** Between the parts of a key; no name contains it. */
+/** Separates the parts of a key. No name contains it. */
 const SEPARATOR = "\0";
 const NOTHING = { names: [], keys: [] } as const;
-const keyOf = (...parts: readonly string[]): string => parts.join(SEPARATOR);
+const joinKey = (...parts: readonly string[]): string => parts.join(SEPARATOR);
 
-/** The rows of the generic tables, and how they are found by something else than their ids. */
-export class ObjectTrees implements Stored {
+/** Stores the rows of the object tables and their secondary indexes. */
+export class ObjectTrees implements SnapshotTable {
   readonly record = 14;
   readonly rows = Object.fromEntries(OBJECT_TABLE_NAMES.map((table) => [table, new CowTree<Row>()])) as unknown as {
     readonly [T in ObjectTableName]: CowTree<ObjectRows[T]>;
   };
-  /** By table, unique text → id. */
+  /** Maps a table and unique value to a row ID. */
   readonly names = new CowTree<string>();
-  /** By table, group, which one, id → id. Not the row: most changes of a row leave its groups alone, and so this tree. */
+  /**
+   * Maps a table, group, value and row ID to the row ID. It stores IDs instead of rows so that most
+   * row updates leave it unchanged.
+   */
   readonly groups = new CowTree<string>();
   readonly history = new AssignmentHistory(this.rows.nodes);
-  /** The task that was loaded last: the next one mostly has the same specification. */
+  /**
+   * The last task loaded from a snapshot. The next one usually has the same spec, which they then
+   * share.
+   */
   #loaded: Row | undefined;
 
   get trees(): readonly CowTree<unknown>[] {
     return [...Object.values(this.rows), this.names, this.groups] as CowTree<unknown>[];
   }
 
-  /** Each row with its table's name. */
+  /** Freezes the tables and returns a writer that emits each row with its table name. */
   freeze(): (to: ChunkWriter) => Iterable<unknown> {
     const tables = OBJECT_TABLE_NAMES.map((table) => {
       const encoder = new RowEncoder(table);
-      return written((this.rows[table] as CowTree<Row>).freeze(), (to, _, row) => to.addPieces(this.record, encoder.encode(row)));
+      return createRowWriter((this.rows[table] as CowTree<Row>).freeze(), (to, _, row) => to.addEncoded(this.record, encoder.encode(row)));
     });
     return function* (to) {
       for (const write of tables) yield* write(to);
@@ -46,53 +52,56 @@ export class ObjectTrees implements Stored {
   }
 
   load(body: Uint8Array): void {
-    const [table, row] = objectRecord(decodeMsgpack(body));
+    const [table, row] = decodeObjectRecord(decodeMsgpack(body));
     if (table === "tasks") this.#loaded = shareEqual(row, this.#loaded);
     this.put(table, row);
   }
 
-  /** Puts a row and what is derived from it. Gives the one that it replaces. */
+  /** Stores a row and updates its indexes. Returns the row that it replaces. */
   put(table: ObjectTableName, row: Row): Row | undefined {
     const before = (this.rows[table] as CowTree<Row>).set(row.id, row);
-    const { unique, groups } = definitionOf(table);
+    const { unique, groups } = getObjectTable(table);
     const names = unique?.(row) ?? [];
-    const places = groups?.(row) ?? [];
-    if (before !== undefined && isSame(names, unique?.(before)) && isSameGroups(places, groups?.(before))) return before;
-    const keys = places.map(([group, of]) => keyOf(table, group, of, row.id));
-    if (before !== undefined) this.#forget(table, before, { names, keys });
-    for (const name of names) this.names.set(keyOf(table, name), row.id);
+    const groupEntries = groups?.(row) ?? [];
+    if (before !== undefined && isSame(names, unique?.(before)) && isSameGroups(groupEntries, groups?.(before))) return before;
+    const keys = groupEntries.map(([group, of]) => joinKey(table, group, of, row.id));
+    if (before !== undefined) this.#unindex(table, before, { names, keys });
+    for (const name of names) this.names.set(joinKey(table, name), row.id);
     for (const key of keys) this.groups.set(key, row.id);
     return before;
   }
 
   remove(table: ObjectTableName, id: string): Row | undefined {
     const before = (this.rows[table] as CowTree<Row>).delete(id);
-    if (before !== undefined) this.#forget(table, before);
+    if (before !== undefined) this.#unindex(table, before);
     return before;
   }
 
-  /** The row that has this name, secret or other unique text. */
-  idOf(table: ObjectTableName, name: string): string | undefined {
-    return this.names.get(keyOf(table, name));
+  /** Returns the ID of the row with this name, secret or other unique value. */
+  findId(table: ObjectTableName, name: string): string | undefined {
+    return this.names.get(joinKey(table, name));
   }
 
-  /** Takes a row out of all that is derived from it, but for what `kept` names: that is about to be written anew. */
-  #forget(table: ObjectTableName, row: Row, kept: { readonly names: readonly string[]; readonly keys: readonly string[] } = NOTHING): void {
-    const { unique, groups } = definitionOf(table);
+  /** Removes a row's index entries, except those in `retained`, which are about to be rewritten. */
+  #unindex(table: ObjectTableName, row: Row, retained: { readonly names: readonly string[]; readonly keys: readonly string[] } = NOTHING): void {
+    const { unique, groups } = getObjectTable(table);
     for (const name of unique?.(row) ?? []) {
-      const key = keyOf(table, name);
+      const key = joinKey(table, name);
       // In a batch another row may have taken the name already.
-      if (!kept.names.includes(name) && this.names.get(key) === row.id) this.names.delete(key);
+      if (!retained.names.includes(name) && this.names.get(key) === row.id) this.names.delete(key);
     }
     for (const [group, of] of groups?.(row) ?? []) {
-      const key = keyOf(table, group, of, row.id);
-      if (!kept.keys.includes(key)) this.groups.delete(key);
+      const key = joinKey(table, group, of, row.id);
+      if (!retained.keys.includes(key)) this.groups.delete(key);
     }
   }
 }
 
-/** Each table's own functions take its own rows; which table it is, is not known here. */
-export function definitionOf(table: ObjectTableName): ObjectTable<Row> {
+/**
+ * Returns a table's definition with its row type widened. Callers must pass it only rows of that
+ * table.
+ */
+export function getObjectTable(table: ObjectTableName): ObjectTable<Row> {
   return OBJECT_TABLES[table] as ObjectTable<Row>;
 }
 
@@ -109,12 +118,12 @@ interface Grouped<T extends ObjectTableName> {
   readonly groups: { entries(from?: string): Iterable<readonly [string, string]> };
 }
 
-/** Rows of a group, in the order of their ids. */
-export function membersOf<T extends ObjectTableName>(
+/** Returns the rows in a group, ordered by ID. */
+export function listGroupRows<T extends ObjectTableName>(
   { rows, groups }: Grouped<T>,
   ...[table, group, of]: readonly [table: T, group: string, of: string]
 ): readonly ObjectRows[T][] {
-  const prefix = keyOf(table, group, of, "");
+  const prefix = joinKey(table, group, of, "");
   const found: ObjectRows[T][] = [];
   for (const [key, id] of groups.entries(prefix)) {
     if (!key.startsWith(prefix)) break;
@@ -124,7 +133,7 @@ export function membersOf<T extends ObjectTableName>(
   return found;
 }
 
-/** Where a unique text stands in `names`. */
+/** Returns the key of a unique value in the `names` index. */
 export function nameKey(table: ObjectTableName, name: string): string {
-  return keyOf(table, name);
+  return joinKey(table, name);
 }

@@ -1,64 +1,64 @@
 import { normalizeUuid } from "../../../lib/util/uuid.ts";
 import type { AclPolicyRow, AclRows, AclTable } from "../../../model/index.ts";
 import { type Indexed, indexed } from "../indexed.ts";
-import { membersOf } from "../objects/trees.ts";
-import { type Reading, TOPIC, watchTopics } from "../reading.ts";
+import { listGroupRows } from "../objects/trees.ts";
+import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
 
-/** Reads of tokens, policies, roles, auth methods and binding rules. */
+/** Reads tokens, policies, roles, auth methods and binding rules. */
 export class AclReader {
-  readonly #from: Reading;
+  readonly #source: ReadSource;
 
-  constructor(from: Reading) {
-    this.#from = from;
+  constructor(source: ReadSource) {
+    this.#source = source;
   }
 
   /** Returns the row with this ID. A UUID matches in either case. */
   get<T extends AclTable>(table: T, id: string, watch?: WatchSet): Indexed<AclRows[T] | undefined> {
-    const { rows, groups } = this.#from.tables.objects;
+    const { rows, groups } = this.#source.tables.objects;
     const row =
-      rows[table].get(id) ?? rows[table].get(normalizeUuid(id)) ?? membersOf<T>({ rows: rows[table], groups }, table, "accessor", normalizeUuid(id))[0];
+      rows[table].get(id) ?? rows[table].get(normalizeUuid(id)) ?? listGroupRows<T>({ rows: rows[table], groups }, table, "accessor", normalizeUuid(id))[0];
     return this.#indexed(table, watch, row as AclRows[T] | undefined);
   }
 
-  /** By its name, or a token by its secret. */
-  named<T extends AclTable>(table: T, name: string, watch?: WatchSet): Indexed<AclRows[T] | undefined> {
-    const id = this.#from.tables.objects.idOf(table, name);
+  /** Looks up a row by name, or a token by its secret. */
+  getByName<T extends AclTable>(table: T, name: string, watch?: WatchSet): Indexed<AclRows[T] | undefined> {
+    const id = this.#source.tables.objects.findId(table, name);
     return id === undefined ? this.#indexed(table, watch, undefined) : this.get(table, id, watch);
   }
 
-  /** A whole table, in the order of the ids. */
+  /** Returns all rows of a table, ordered by ID. */
   list<T extends AclTable>(table: T, watch?: WatchSet): Indexed<readonly AclRows[T][]> {
-    return this.#indexed(table, watch, this.#from.tables.objects.rows[table].valuesUnder("") as readonly AclRows[T][]);
+    return this.#indexed(table, watch, this.#source.tables.objects.rows[table].valuesUnder("") as readonly AclRows[T][]);
   }
 
-  /** Rows that name this policy, role or auth method. */
+  /** Returns the rows that reference this policy, role or auth method. */
   linkedTo<T extends AclTable>(table: T, group: "policy" | "role" | "method", id: string): readonly AclRows[T][] {
-    const { rows, groups } = this.#from.tables.objects;
-    return membersOf<T>({ rows: rows[table], groups }, table, group, id);
+    const { rows, groups } = this.#source.tables.objects;
+    return listGroupRows<T>({ rows: rows[table], groups }, table, group, id);
   }
 
   policies(ids: readonly { readonly id: string }[]): readonly AclPolicyRow[] {
-    const { aclPolicies } = this.#from.tables.objects.rows;
+    const { aclPolicies } = this.#source.tables.objects.rows;
     return ids.map(({ id }) => aclPolicies.get(id)).filter((policy) => policy !== undefined);
   }
 
-  /** Index of the last change of anything that decides what a token may do. */
+  /** Index of the last change to tokens, policies or roles. */
   get decisionIndex(): number {
     return Math.max(...(["aclTokens", "aclPolicies", "aclRoles"] as const).map((table) => this.#indexOf(table)));
   }
 
-  /** Index at which the first management token was made; 0: there never was one. */
+  /** Index of the last ACL bootstrap, or 0 if no management token was ever created. */
   get bootstrapIndex(): number {
-    return this.#from.tables.indexes.rows.get(TOPIC.aclBootstrap) ?? 0;
+    return this.#source.tables.indexes.rows.get(TOPIC.aclBootstrap) ?? 0;
   }
 
   #indexOf(table: AclTable): number {
-    return this.#from.tables.indexes.rows.get(TOPIC.objects(table)) ?? 0;
+    return this.#source.tables.indexes.rows.get(TOPIC.objects(table)) ?? 0;
   }
 
   #indexed<T>(table: AclTable, watch: WatchSet | undefined, value: T): Indexed<T> {
-    watchTopics(this.#from, watch, TOPIC.objects(table));
+    watchTopics(this.#source, watch, TOPIC.objects(table));
     return indexed(this.#indexOf(table), value);
   }
 }

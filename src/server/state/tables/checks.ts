@@ -1,101 +1,112 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
 import type { Check, Happening } from "../../../model/index.ts";
-import { MAX_REASON } from "../limits.ts";
-import { Refusal } from "../outcome.ts";
-import { TOPIC } from "../reading.ts";
+import { MAX_EVENT_OUTPUT_LENGTH } from "../limits.ts";
+import { CommandRejectedError } from "../outcome.ts";
+import { TOPIC } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
-import { compound, fold } from "./keys.ts";
+import { compoundKey, foldName } from "./keys.ts";
 import { bumpNode } from "./node-index.ts";
-import { forgetRemoval } from "./removals.ts";
+import { clearRemoval } from "./removals.ts";
 import { bumpService, bumpServicesOfNode } from "./service-index.ts";
 import { endSessionsOfCheck } from "./sessions.ts";
 import type { Tables } from "./tables.ts";
 
-/** Those that have an index of their own; of other words there is no end. */
+/**
+ * The statuses that have their own index. Arbitrary other statuses do not, to keep the index table
+ * bounded.
+ */
 const STATUSES: ReadonlySet<string> = new Set(["passing", "warning", "critical"]);
 const stateIndexName = (status: string): string => `checks.${status}`;
 
-export type CheckGiven = Omit<Check, "createIndex" | "modifyIndex">;
+export type CatalogCheckInput = Omit<Check, "createIndex" | "modifyIndex">;
 
 export function findCheck(tables: Tables, node: string, checkId: string): Check | undefined {
-  return tables.checks.rows.get(compound(fold(node), fold(checkId)));
+  return tables.checks.rows.get(compoundKey(foldName(node), foldName(checkId)));
 }
 
 /**
- * Sets a check of a node or of a service on it. A critical one ends the sessions that are bound to it, also when it was critical before.
- * A check of a node moves the index of all services there. Writing the same again moves the table's index alone. Throws `Refusal`.
+ * Creates or updates a node or service check. A critical status invalidates the sessions bound to
+ * the check, even if it was already critical. A node check advances the index of all services on
+ * the node. An identical write advances only the table index. Throws `CommandRejectedError`.
  */
-export function ensureCheck(tx: WriteTx, given: CheckGiven): void {
+export function ensureCheck(tx: WriteTx, input: CatalogCheckInput): void {
   const { tables } = tx;
-  const old = findCheck(tables, given.node, given.checkId);
-  if (tables.nodes.rows.get(fold(given.node)) === undefined) throw new Refusal("Missing node registration");
-  const service = given.serviceId === "" ? undefined : tables.services.rows.get(compound(fold(given.node), fold(given.serviceId)));
-  if (given.serviceId !== "" && service === undefined) throw new Refusal("Missing service registration", "unknown-service");
-  if (given.checkId === "") throw new Refusal("failed inserting check: object missing primary index");
-  forgetRemoval(tx, { node: given.node, serviceId: "", checkId: given.checkId });
+  const old = findCheck(tables, input.node, input.checkId);
+  if (tables.nodes.rows.get(foldName(input.node)) === undefined) throw new CommandRejectedError("Missing node registration");
+  const service = input.serviceId === "" ? undefined : tables.services.rows.get(compoundKey(foldName(input.node), foldName(input.serviceId)));
+  if (input.serviceId !== "" && service === undefined) throw new CommandRejectedError("Missing service registration", "unknown-service");
+  if (input.checkId === "") throw new CommandRejectedError("failed inserting check: object missing primary index");
+  clearRemoval(tx, { node: input.node, serviceId: "", checkId: input.checkId });
 
   const check: Check = {
     ...STABLE_SHAPE,
-    ...given,
-    status: given.status === "" ? "critical" : given.status,
-    serviceName: service === undefined ? given.serviceName : service.service,
-    serviceTags: service === undefined ? given.serviceTags : (service.tags ?? []),
+    ...input,
+    status: input.status === "" ? "critical" : input.status,
+    serviceName: service === undefined ? input.serviceName : service.service,
+    serviceTags: service === undefined ? input.serviceTags : (service.tags ?? []),
     createIndex: old?.createIndex ?? tx.index,
     modifyIndex: tx.index,
   };
   const modified = old === undefined || !sameCheck(old, check);
   if (modified && service !== undefined) bumpService(tx, service, "checks");
-  if (modified && service === undefined) bumpServicesOfNode(tx, given.node, "checks");
-  if (check.status === "critical") endSessionsOfCheck(tx, given.node, given.checkId);
+  if (modified && service === undefined) bumpServicesOfNode(tx, input.node, "checks");
+  if (check.status === "critical") endSessionsOfCheck(tx, input.node, input.checkId);
   if (!modified) {
-    tx.bump("checks"); // Consul writes the row again: the index that is shown moves, and nobody is woken
+    // Consul rewrites the row, which advances the reported index but wakes no watcher
+    tx.bump("checks");
     return;
   }
-  if (old !== undefined) changed(tx, old);
+  if (old !== undefined) recordChange(tx, old);
   tables.checks.put(check);
-  changed(tx, check);
-  if (check.status !== (old?.status ?? "passing")) tx.tell({ kind: "happened", what: turned(check, old?.status ?? "") });
+  recordChange(tx, check);
+  if (check.status !== (old?.status ?? "passing")) tx.emit({ kind: "happened", what: toCheckEvent(check, old?.status ?? "") });
 }
 
-/** The first line says why; all of it would be kept for hours. */
-function turned(check: Check, before: string): Happening {
-  const output = check.output.trimStart().split("\n", 1)[0]?.slice(0, MAX_REASON) ?? "";
+/**
+ * Builds a status change event. Keeps only the first line of output, because the journal retains
+ * events for hours.
+ */
+function toCheckEvent(check: Check, before: string): Happening {
+  const output = check.output.trimStart().split("\n", 1)[0]?.slice(0, MAX_EVENT_OUTPUT_LENGTH) ?? "";
   return { kind: "check", node: check.node, check: check.checkId, name: check.name, service: check.serviceName, status: check.status, before, output };
 }
 
-/** Removes a check and ends the sessions bound to it; nothing happens when there is none. */
+/** Deletes a check, if it exists, and invalidates the sessions bound to it. */
 export function deleteCheck(tx: WriteTx, node: string, checkId: string): void {
   const { tables } = tx;
   const check = findCheck(tables, node, checkId);
   if (check === undefined) return;
-  const service = check.serviceId === "" ? undefined : tables.services.rows.get(compound(fold(node), fold(check.serviceId)));
+  const service = check.serviceId === "" ? undefined : tables.services.rows.get(compoundKey(foldName(node), foldName(check.serviceId)));
   if (service !== undefined) bumpService(tx, service, "checks");
   else if (check.serviceId === "") {
     bumpServicesOfNode(tx, node, "checks");
     tx.bump("services"); // as Consul does, though no service has changed
   }
-  tables.checks.remove(compound(fold(node), fold(checkId)));
-  changed(tx, check);
+  tables.checks.remove(compoundKey(foldName(node), foldName(checkId)));
+  recordChange(tx, check);
   endSessionsOfCheck(tx, node, checkId);
 }
 
-/** The index of the checks in a state, which checks in other states do not move, as they do in Consul. */
+/**
+ * Returns the index of the checks with this status. Unlike in Consul, checks with other statuses do
+ * not advance it.
+ */
 export function stateIndex(tables: Tables, status: string): number {
   return tables.indexes.rows.get(stateIndexName(status)) ?? tables.indexOf("checks");
 }
 
-function changed(tx: WriteTx, check: Check): void {
+function recordChange(tx: WriteTx, check: Check): void {
   tx.bump("checks");
   bumpNode(tx, "node-checks", check.node);
   if (STATUSES.has(check.status)) tx.tables.indexes.rows.set(stateIndexName(check.status), tx.index);
   tx.changedTopic(TOPIC.checks);
-  tx.changedTopic(TOPIC.checksOfNode(fold(check.node)));
+  tx.changedTopic(TOPIC.checksOfNode(foldName(check.node)));
   tx.changedTopic(TOPIC.checksInState(check.status));
-  if (check.serviceName !== "") tx.changedTopic(TOPIC.checksOfService(fold(check.serviceName)));
+  if (check.serviceName !== "") tx.changedTopic(TOPIC.checksOfService(foldName(check.serviceName)));
 }
 
-/** Its type does not count: Consul does not compare it. */
+/** Compares two checks, ignoring their indexes and, as Consul does, their type. */
 function sameCheck(a: Check, b: Check): boolean {
   return deepEqual({ ...a, type: "", createIndex: 0, modifyIndex: 0 }, { ...b, type: "", createIndex: 0, modifyIndex: 0 });
 }

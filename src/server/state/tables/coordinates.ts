@@ -1,60 +1,63 @@
 import { list, record } from "../../../lib/util/shape.ts";
 import { coordinateShape, type NodeCoordinate } from "../../../model/index.ts";
-import { command, quiet } from "../command.ts";
+import { defineCommand, withoutResult } from "../command.ts";
 import { type Indexed, indexed } from "../indexed.ts";
-import { type Reading, TOPIC, watchTopics } from "../reading.ts";
+import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import type { WatchSet } from "../watch.ts";
-import { fold, under } from "./keys.ts";
+import { foldName, compoundKeyPrefix } from "./keys.ts";
 
 export const COORDINATE_COMMANDS = {
-  "coordinates.update": command({
+  "coordinates.update": defineCommand({
     number: 11,
     since: 0,
     body: record<{ readonly updates: readonly NodeCoordinate[] }>({ updates: list(coordinateShape) }),
-    apply: quiet((tx, { updates }) => applyCoordinates(tx, updates)),
+    apply: withoutResult((tx, { updates }) => applyCoordinates(tx, updates)),
   }),
 };
 
-/** Sets the coordinates of nodes that are there; others are left out, since a node may go while its update is on the way. */
+/**
+ * Sets node coordinates. Skips unknown nodes, which may have been removed while the update was in
+ * flight.
+ */
 export function applyCoordinates(tx: WriteTx, updates: readonly NodeCoordinate[]): void {
   for (const update of updates) {
-    if (tx.tables.nodes.rows.get(fold(update.node)) === undefined) continue;
+    if (tx.tables.nodes.rows.get(foldName(update.node)) === undefined) continue;
     tx.tables.coordinates.put(update);
-    changed(tx, update.node);
+    recordChange(tx, update.node);
   }
   tx.bump("coordinates");
 }
 
 export function deleteCoordinates(tx: WriteTx, node: string): void {
-  if (tx.tables.coordinates.rows.deletePrefix(under(fold(node))) > 0) changed(tx, node);
+  if (tx.tables.coordinates.rows.deletePrefix(compoundKeyPrefix(foldName(node))) > 0) recordChange(tx, node);
 }
 
-function changed(tx: WriteTx, node: string): void {
+function recordChange(tx: WriteTx, node: string): void {
   tx.bump("coordinates");
   tx.changedTopic(TOPIC.coordinates);
-  tx.changedTopic(TOPIC.coordinatesOfNode(fold(node)));
+  tx.changedTopic(TOPIC.coordinatesOfNode(foldName(node)));
 }
 
-/** Reads of coordinates; their index is the table's. */
+/** Reads network coordinates. All reads use the table's index. */
 export class CoordinateReader {
-  readonly #from: Reading;
+  readonly #source: ReadSource;
 
-  constructor(from: Reading) {
-    this.#from = from;
+  constructor(source: ReadSource) {
+    this.#source = source;
   }
 
   node(node: string, watch?: WatchSet): Indexed<readonly NodeCoordinate[]> {
-    watchTopics(this.#from, watch, TOPIC.coordinatesOfNode(fold(node)));
-    return this.#indexed(this.#from.tables.coordinates.rows.valuesUnder(under(fold(node))));
+    watchTopics(this.#source, watch, TOPIC.coordinatesOfNode(foldName(node)));
+    return this.#indexed(this.#source.tables.coordinates.rows.valuesUnder(compoundKeyPrefix(foldName(node))));
   }
 
   list(watch?: WatchSet): Indexed<readonly NodeCoordinate[]> {
-    watchTopics(this.#from, watch, TOPIC.coordinates);
-    return this.#indexed(this.#from.tables.coordinates.rows.valuesUnder(""));
+    watchTopics(this.#source, watch, TOPIC.coordinates);
+    return this.#indexed(this.#source.tables.coordinates.rows.valuesUnder(""));
   }
 
   #indexed<T>(value: T): Indexed<T> {
-    return indexed(this.#from.tables.indexOf("coordinates"), value);
+    return indexed(this.#source.tables.indexOf("coordinates"), value);
   }
 }

@@ -1,10 +1,10 @@
 import type { CheckedInstance, NodeWithAll } from "../../../model/index.ts";
-import { type Indexed, indexed, indexedWithin } from "../indexed.ts";
-import { type Reading, TOPIC, watchTopics } from "../reading.ts";
+import { type Indexed, indexed, indexedWithTableIndex } from "../indexed.ts";
+import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
-import { hasMeta, type Meta } from "./catalog-reader.ts";
-import { checksOfInstance } from "./health-reader.ts";
-import { fold, under } from "./keys.ts";
+import { hasMeta, type NodeMetaFilter } from "./catalog-reader.ts";
+import { listInstanceChecks } from "./health-reader.ts";
+import { foldName, compoundKeyPrefix } from "./keys.ts";
 import { nodeIndex } from "./node-index.ts";
 import { findNode } from "./nodes.ts";
 import { allInstancesIndex } from "./service-index.ts";
@@ -13,48 +13,51 @@ import type { Tables } from "./tables.ts";
 const ALL_TABLES = ["nodes", "services", "checks"] as const;
 const ALL_TOPICS = [TOPIC.nodes, TOPIC.services, TOPIC.checks] as const;
 
-/** Reads of the whole catalog at once. Their index is that of the catalog. */
+/** Reads across the whole catalog, using the catalog-wide index. */
 export class DumpReader {
-  readonly #from: Reading;
+  readonly #source: ReadSource;
 
-  constructor(from: Reading) {
-    this.#from = from;
+  constructor(source: ReadSource) {
+    this.#source = source;
   }
 
   nodes(watch?: WatchSet): Indexed<readonly NodeWithAll[]> {
-    const { tables } = this.#from;
-    watchTopics(this.#from, watch, ...ALL_TOPICS);
+    const { tables } = this.#source;
+    watchTopics(this.#source, watch, ...ALL_TOPICS);
     return indexed(
       tables.indexOf(...ALL_TABLES),
-      tables.nodes.rows.valuesUnder("").flatMap((node) => withAll(tables, node.node) ?? []),
+      tables.nodes.rows.valuesUnder("").flatMap((node) => dumpNode(tables, node.node) ?? []),
     );
   }
 
-  /** By name. */
+  /** Returns a node with its services and checks, by name. */
   node(name: string, watch?: WatchSet): Indexed<NodeWithAll | undefined> {
-    const { tables } = this.#from;
-    watchTopics(this.#from, watch, TOPIC.node(fold(name)), TOPIC.checksOfNode(fold(name)));
+    const { tables } = this.#source;
+    watchTopics(this.#source, watch, TOPIC.node(foldName(name)), TOPIC.checksOfNode(foldName(name)));
     const index = Math.max(nodeIndex(tables, "node", name, ["nodes", "services"]), nodeIndex(tables, "node-checks", name, ["checks"]));
-    return indexedWithin(index, tables.indexOf(...ALL_TABLES), withAll(tables, name));
+    return indexedWithTableIndex(index, tables.indexOf(...ALL_TABLES), dumpNode(tables, name));
   }
 
-  /** Instances of all services on nodes that have the meta, by name of service, node and id. */
-  instances(nodeMeta: Meta, watch?: WatchSet): Indexed<readonly CheckedInstance[]> {
-    const { tables } = this.#from;
-    watchTopics(this.#from, watch, TOPIC.allInstances);
+  /**
+   * Returns the instances of all services on nodes that match the metadata, ordered by service
+   * name, node and ID.
+   */
+  instances(nodeMeta: NodeMetaFilter, watch?: WatchSet): Indexed<readonly CheckedInstance[]> {
+    const { tables } = this.#source;
+    watchTopics(this.#source, watch, TOPIC.allInstances);
     const value: CheckedInstance[] = [];
     tables.services.by.name.scan("", (_, service) => {
       const node = findNode(tables, service.node);
-      if (node !== undefined && hasMeta(node, nodeMeta)) value.push({ service, node, checks: checksOfInstance(tables, service) });
+      if (node !== undefined && hasMeta(node, nodeMeta)) value.push({ service, node, checks: listInstanceChecks(tables, service) });
       return true;
     });
-    return indexedWithin(allInstancesIndex(tables), tables.indexOf(...ALL_TABLES), value);
+    return indexedWithTableIndex(allInstancesIndex(tables), tables.indexOf(...ALL_TABLES), value);
   }
 }
 
-function withAll(tables: Tables, name: string): NodeWithAll | undefined {
+function dumpNode(tables: Tables, name: string): NodeWithAll | undefined {
   const node = findNode(tables, name);
   if (node === undefined) return undefined;
-  const mine = under(fold(name));
-  return { node, services: tables.services.rows.valuesUnder(mine), checks: tables.checks.rows.valuesUnder(mine) };
+  const prefix = compoundKeyPrefix(foldName(name));
+  return { node, services: tables.services.rows.valuesUnder(prefix), checks: tables.checks.rows.valuesUnder(prefix) };
 }

@@ -1,10 +1,10 @@
 import type { Check, CheckedInstance, ServiceInstance } from "../../../model/index.ts";
-import { type Indexed, indexed, indexedWithin } from "../indexed.ts";
-import { type Reading, TOPIC, watchTopics } from "../reading.ts";
+import { type Indexed, indexed, indexedWithTableIndex } from "../indexed.ts";
+import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
-import { hasMeta, instancesOf, type Meta, matching, type ServiceQuery } from "./catalog-reader.ts";
+import { hasMeta, listServiceInstances, type NodeMetaFilter, filterInstancesWithNodes, type ServiceQuery } from "./catalog-reader.ts";
 import { stateIndex } from "./checks.ts";
-import { fold, under } from "./keys.ts";
+import { foldName, compoundKeyPrefix } from "./keys.ts";
 import { checksOfNodeIndex } from "./node-index.ts";
 import { findNode } from "./nodes.ts";
 import { checksIndex, connectIndex, serviceIndex } from "./service-index.ts";
@@ -12,73 +12,79 @@ import type { Tables } from "./tables.ts";
 
 const ALL_TABLES = ["nodes", "services", "checks"] as const;
 
-/** Reads of checks. Consul api-docs, health. */
+/** Reads health checks. */
 export class HealthReader {
-  readonly #from: Reading;
+  readonly #source: ReadSource;
 
-  constructor(from: Reading) {
-    this.#from = from;
+  constructor(from: ReadSource) {
+    this.#source = from;
   }
 
   node(node: string, watch?: WatchSet): Indexed<readonly Check[]> {
-    const { tables } = this.#from;
-    watchTopics(this.#from, watch, TOPIC.checksOfNode(fold(node)));
-    return indexedWithin(checksOfNodeIndex(tables, node), tables.indexOf("checks"), tables.checks.rows.valuesUnder(under(fold(node))));
+    const { tables } = this.#source;
+    watchTopics(this.#source, watch, TOPIC.checksOfNode(foldName(node)));
+    return indexedWithTableIndex(checksOfNodeIndex(tables, node), tables.indexOf("checks"), tables.checks.rows.valuesUnder(compoundKeyPrefix(foldName(node))));
   }
 
-  /** With meta the service's own index is shown, as in Consul. */
-  checks(service: string, nodeMeta: Meta, watch?: WatchSet): Indexed<readonly Check[]> {
-    const { tables } = this.#from;
-    const checks = tables.checks.by.service.valuesUnder(under(fold(service)));
-    watchTopics(this.#from, watch, TOPIC.checksOfService(fold(service)));
+  /**
+   * Returns a service's checks. With a metadata filter, reports the service's own index, as Consul
+   * does.
+   */
+  checks(service: string, nodeMeta: NodeMetaFilter, watch?: WatchSet): Indexed<readonly Check[]> {
+    const { tables } = this.#source;
+    const checks = tables.checks.by.service.valuesUnder(compoundKeyPrefix(foldName(service)));
+    watchTopics(this.#source, watch, TOPIC.checksOfService(foldName(service)));
     const index = checksIndex(tables, service);
-    // Nor does a service without checks move it.
-    if (Object.keys(nodeMeta).length === 0) return indexedWithin(Math.min(index, tables.indexOf("checks")), tables.indexOf("checks"), checks);
-    watchTopics(this.#from, watch, TOPIC.service(fold(service)));
-    return indexed(index, this.#onNodes(checks, nodeMeta));
+    // Cap the index at the table's, so that a service without checks does not advance it.
+    if (Object.keys(nodeMeta).length === 0) return indexedWithTableIndex(Math.min(index, tables.indexOf("checks")), tables.indexOf("checks"), checks);
+    watchTopics(this.#source, watch, TOPIC.service(foldName(service)));
+    return indexed(index, this.#filterByNodeMeta(checks, nodeMeta));
   }
 
-  /** `any`: all. */
-  state(state: string, nodeMeta: Meta, watch?: WatchSet): Indexed<readonly Check[]> {
-    const { tables } = this.#from;
+  /** Returns the checks with this status, or all checks for `any`. */
+  state(state: string, nodeMeta: NodeMetaFilter, watch?: WatchSet): Indexed<readonly Check[]> {
+    const { tables } = this.#source;
     const filtered = Object.keys(nodeMeta).length > 0;
-    watchTopics(this.#from, watch, state === "any" ? TOPIC.checks : TOPIC.checksInState(state), ...(filtered ? [TOPIC.nodes] : []));
-    const checks = checksIn(tables, state);
-    // With meta the nodes are looked at as well; a node that changed is not seen by the state's index.
+    watchTopics(this.#source, watch, state === "any" ? TOPIC.checks : TOPIC.checksInState(state), ...(filtered ? [TOPIC.nodes] : []));
+    const checks = listChecksByStatus(tables, state);
+    // A metadata filter also depends on nodes, whose changes the status index does not reflect.
     const index = state === "any" ? tables.indexOf("checks") : stateIndex(tables, state);
-    if (!filtered) return indexedWithin(index, tables.indexOf("checks"), checks);
-    return indexedWithin(Math.max(index, tables.indexOf("nodes")), tables.indexOf("checks"), this.#onNodes(checks, nodeMeta));
+    if (!filtered) return indexedWithTableIndex(index, tables.indexOf("checks"), checks);
+    return indexedWithTableIndex(Math.max(index, tables.indexOf("nodes")), tables.indexOf("checks"), this.#filterByNodeMeta(checks, nodeMeta));
   }
 
-  /** Instances with their nodes, and the checks of both. */
+  /** Returns a service's instances with their nodes and the checks of both. */
   serviceNodes(query: ServiceQuery, watch?: WatchSet): Indexed<readonly CheckedInstance[]> {
-    const { tables } = this.#from;
-    const instances = instancesOf(this.#from, query, watch);
+    const { tables } = this.#source;
+    const instances = listServiceInstances(this.#source, query, watch);
     const { service: name, connect } = query;
-    const found = matching(tables, instances, query).map(({ service, node }) => ({ service, node, checks: checksOfInstance(tables, service) }));
+    const found = filterInstancesWithNodes(tables, instances, query).map(({ service, node }) => ({ service, node, checks: listInstanceChecks(tables, service) }));
     if (!connect) return indexed(serviceIndex(tables, name, instances.length > 0, ALL_TABLES), found);
-    return indexedWithin(connectIndex(tables, name, ALL_TABLES), shownConnectIndex(tables, name, instances), found);
+    return indexedWithTableIndex(connectIndex(tables, name, ALL_TABLES), reportedConnectIndex(tables, name, instances), found);
   }
 
-  #onNodes(checks: readonly Check[], nodeMeta: Meta): readonly Check[] {
-    return checks.filter(({ node }) => hasMeta(findNode(this.#from.tables, node), nodeMeta));
+  #filterByNodeMeta(checks: readonly Check[], nodeMeta: NodeMetaFilter): readonly Check[] {
+    return checks.filter(({ node }) => hasMeta(findNode(this.#source.tables, node), nodeMeta));
   }
 }
 
-/** Consul shows the newest index of the services that speak for this one, under their own names; where there are none that of a service that is not there. */
-function shownConnectIndex(tables: Tables, name: string, instances: readonly ServiceInstance[]): number {
+/**
+ * Returns the index that Consul reports for a Connect query: the highest index among the services
+ * that serve it, or that of a missing service if there are none.
+ */
+function reportedConnectIndex(tables: Tables, name: string, instances: readonly ServiceInstance[]): number {
   if (instances.length === 0) return serviceIndex(tables, name, false, ALL_TABLES);
   return Math.max(...new Set(instances.map(({ service }) => serviceIndex(tables, service, true, ALL_TABLES))));
 }
 
-function checksIn({ checks }: Tables, state: string): readonly Check[] {
+function listChecksByStatus({ checks }: Tables, state: string): readonly Check[] {
   if (state === "any") return checks.rows.valuesUnder("");
-  return state === "passing" ? checks.rows.valuesUnder("").filter(({ status }) => status === state) : checks.by.trouble.valuesUnder(under(state));
+  return state === "passing" ? checks.rows.valuesUnder("").filter(({ status }) => status === state) : checks.by.trouble.valuesUnder(compoundKeyPrefix(state));
 }
 
-/** Those of its node, then its own. */
-export function checksOfInstance(tables: Tables, { node, id }: ServiceInstance): readonly Check[] {
-  const ofNode = tables.checks.by.instance.valuesUnder(under(fold(node), ""));
-  const own = tables.checks.by.instance.valuesUnder(under(fold(node), fold(id)));
+/** Returns the checks of the instance's node, followed by its own. */
+export function listInstanceChecks(tables: Tables, { node, id }: ServiceInstance): readonly Check[] {
+  const ofNode = tables.checks.by.instance.valuesUnder(compoundKeyPrefix(foldName(node), ""));
+  const own = tables.checks.by.instance.valuesUnder(compoundKeyPrefix(foldName(node), foldName(id)));
   return ofNode.length === 0 ? own : [...ofNode, ...own];
 }

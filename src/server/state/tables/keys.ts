@@ -1,16 +1,19 @@
-/** Stands between the parts of a key of several parts: no name contains it, and it sorts before all others. */
+/**
+ * Separates the parts of a compound key. No name contains it, and it sorts before all other
+ * characters.
+ */
 const SEPARATOR = "\0";
 
-export function compound(...parts: readonly string[]): string {
+export function compoundKey(...parts: readonly string[]): string {
   return parts.join(SEPARATOR);
 }
 
-/** The prefix of all compound keys that begin with these parts. */
-export function under(...parts: readonly string[]): string {
-  return compound(...parts) + SEPARATOR;
+/** Returns the prefix of all compound keys that start with these parts. */
+export function compoundKeyPrefix(...parts: readonly string[]): string {
+  return compoundKey(...parts) + SEPARATOR;
 }
 
-/** Names of nodes, services and checks are the same in any case. */
-export function fold(name: string): string {
+/** Normalizes a node, service or check name for case-insensitive lookup. */
+export function foldName(name: string): string {
   return name.toLowerCase();
 }

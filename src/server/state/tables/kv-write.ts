@@ -3,17 +3,20 @@ import type { ByteString } from "../../../lib/util/byte-string.ts";
 import { bytes, list, plain, text, uint64, whole, wrong } from "../../../lib/util/shape.ts";
 import type { KvWrite } from "../../../model/index.ts";
 
-/** Writes to keys are nearly all there is, so they go as a short list: verb, key, value, flags, condition. */
+/**
+ * Packs a KV write as a compact array of verb, key, value, flags and condition, because KV writes
+ * dominate the log.
+ */
 export function packKvWrite(write: KvWrite): readonly unknown[] {
   switch (write.verb) {
     case "set":
-      return [1, write.key, write.value, flagsOf(write)];
+      return [1, write.key, write.value, packFlags(write)];
     case "cas":
-      return [2, write.key, write.value, flagsOf(write), write.index];
+      return [2, write.key, write.value, packFlags(write), write.index];
     case "lock":
-      return [3, write.key, write.value, flagsOf(write), write.session];
+      return [3, write.key, write.value, packFlags(write), write.session];
     case "unlock":
-      return [4, write.key, write.value, flagsOf(write), write.session];
+      return [4, write.key, write.value, packFlags(write), write.session];
     case "delete":
       return [5, write.key];
     case "delete-cas":
@@ -25,10 +28,11 @@ export function packKvWrite(write: KvWrite): readonly unknown[] {
   }
 }
 
-/** A write from the log. Throws `ShapeError`. */
+/** Decodes a packed KV write from the log. Throws if it is malformed. */
 export function unpackKvWrite(body: unknown): KvWrite {
   const cells = list(plain)(body, "kv.write");
-  const key = text(cells[1], "kv.write.key") as ByteString; // only such was written
+  // keys are always written as byte strings
+  const key = text(cells[1], "kv.write.key") as ByteString;
   const put = () => ({ key, value: bytes(cells[2], "kv.write.value"), flags: uint64(cells[3], "kv.write.flags") });
   switch (cells[0]) {
     case 1:
@@ -50,6 +54,6 @@ export function unpackKvWrite(body: unknown): KvWrite {
   }
 }
 
-function flagsOf({ flags }: { readonly flags: bigint }): bigint | number {
+function packFlags({ flags }: { readonly flags: bigint }): bigint | number {
   return flags === 0n ? 0 : flags;
 }

@@ -4,16 +4,16 @@ import { goQuote } from "../../../lib/util/go-quote.ts";
 import { record, whole } from "../../../lib/util/shape.ts";
 import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
 import type { KvEntry, KvWrite } from "../../../model/index.ts";
-import { command, quiet } from "../command.ts";
-import { FALSE, Refusal, TRUE } from "../outcome.ts";
+import { defineCommand, withoutResult } from "../command.ts";
+import { FALSE, CommandRejectedError, TRUE } from "../outcome.ts";
 import type { WriteTx } from "../tx.ts";
-import { compound, under } from "./keys.ts";
+import { compoundKey, compoundKeyPrefix } from "./keys.ts";
 import { packKvWrite, unpackKvWrite } from "./kv-write.ts";
-import { foldSessionId, sessionIdFault } from "./session-id.ts";
+import { foldSessionId, validateSessionId } from "./session-id.ts";
 import type { Tables } from "./tables.ts";
 
 export const KV_COMMANDS = {
-  "kv.write": command({
+  "kv.write": defineCommand({
     number: 1,
     since: 0,
     neverHalfDone: true,
@@ -22,19 +22,22 @@ export const KV_COMMANDS = {
     unchecked: true,
     apply: (tx, write: KvWrite) => (applyKvWrite(tx, write) ? TRUE : FALSE),
   }),
-  /** Forgets tombstones up to this index, so that they do not grow for ever. */
-  "kv.reap": command({
+  /** Deletes tombstones up to this index, so that they do not accumulate. */
+  "kv.reap": defineCommand({
     number: 2,
     since: 0,
     neverHalfDone: true,
     body: record<{ readonly upTo: number }>({ upTo: whole }),
-    apply: quiet((tx, { upTo }) => applyKvReap(tx, upTo)),
+    apply: withoutResult((tx, { upTo }) => applyKvReap(tx, upTo)),
   }),
 };
 
 type Put = Extract<KvWrite, { readonly value: Uint8Array }>;
 
-/** One write. False: its condition did not hold. Consul api-docs, KV store. Throws `Refusal`, with nothing changed. */
+/**
+ * Applies one KV write. Returns false if its condition fails. Throws `CommandRejectedError` before
+ * changing anything.
+ */
 export function applyKvWrite(tx: WriteTx, write: KvWrite): boolean {
   switch (write.verb) {
     case "set":
@@ -58,8 +61,11 @@ export function applyKvWrite(tx: WriteTx, write: KvWrite): boolean {
   }
 }
 
-/** Whether the write has a condition that does not hold: then it changes nothing and is answered with false. What is refused with a message is not in vain. */
-export function isInVain({ kv, sessions }: Tables, write: KvWrite): boolean {
+/**
+ * Returns true if the write's condition fails, so that it would change nothing and return false. A
+ * write that would be rejected with an error does not count.
+ */
+export function failsKvCondition({ kv, sessions }: Tables, write: KvWrite): boolean {
   switch (write.verb) {
     case "cas":
       return (kv.rows.get(write.key)?.modifyIndex ?? 0) !== write.index;
@@ -69,7 +75,7 @@ export function isInVain({ kv, sessions }: Tables, write: KvWrite): boolean {
     }
     case "lock": {
       const holder = kv.rows.get(write.key)?.session ?? "";
-      if (holder === "" || sessionIdFault(write.session) !== undefined) return false;
+      if (holder === "" || validateSessionId(write.session) !== undefined) return false;
       const session = sessions.rows.get(foldSessionId(write.session))?.id;
       return session !== undefined && holder !== session;
     }
@@ -80,7 +86,10 @@ export function isInVain({ kv, sessions }: Tables, write: KvWrite): boolean {
   }
 }
 
-/** Forgets tombstones up to the index: a list under such a prefix falls back to the indexes of what is there. */
+/**
+ * Deletes tombstones up to the index. Lists under those prefixes then fall back to the indexes of
+ * existing keys.
+ */
 export function applyKvReap(tx: WriteTx, upTo: number): void {
   const old: string[] = [];
   tx.tables.tombstones.rows.scan("", (key, index) => {
@@ -90,7 +99,7 @@ export function applyKvReap(tx: WriteTx, upTo: number): void {
   for (const key of old) tx.tables.tombstones.rows.delete(key);
 }
 
-/** Frees a key whose session has ended. */
+/** Releases the lock on a key whose session has ended. */
 export function releaseKey(tx: WriteTx, key: ByteString): void {
   const entry = tx.tables.kv.rows.get(key);
   if (entry !== undefined) put(tx, entry, { ...STABLE_SHAPE, ...entry, session: "", modifyIndex: tx.index });
@@ -99,75 +108,81 @@ export function releaseKey(tx: WriteTx, key: ByteString): void {
 export function deleteKey(tx: WriteTx, key: ByteString): void {
   const entry = tx.tables.kv.remove(key);
   if (entry === undefined) return;
-  bury(tx, key);
+  addTombstone(tx, key);
   tx.bump("kvs");
   tx.changedKey(key);
-  tx.tell({ kind: "happened", what: { kind: "key", key, change: "delete", index: tx.index, value: undefined, before: entry.value } });
+  tx.emit({ kind: "happened", what: { kind: "key", key, change: "delete", index: tx.index, value: undefined, before: entry.value } });
 }
 
-/** A plain set keeps the session and puts the lock index back to 0, as Consul 1.8.7 does. */
+/** Sets a key. Keeps the session and resets the lock index to 0, as Consul 1.8.7 does. */
 function set(tx: WriteTx, write: Put): true {
   const old = tx.tables.kv.rows.get(write.key);
-  put(tx, old, entryOf(tx, write, old, { lockIndex: 0, session: old?.session ?? "" }));
+  put(tx, old, buildEntry(tx, write, old, { lockIndex: 0, session: old?.session ?? "" }));
   return true;
 }
 
 function cas(tx: WriteTx, write: Put & { readonly index: number }): boolean {
-  return isInVain(tx.tables, write) ? false : set(tx, write);
+  return failsKvCondition(tx.tables, write) ? false : set(tx, write);
 }
 
 function lock(tx: WriteTx, write: Put & { readonly session: string }): boolean {
   requireSession(write.session);
-  const fault = sessionIdFault(write.session);
-  if (fault !== undefined) throw new Refusal(fault);
+  const problem = validateSessionId(write.session);
+  if (problem !== undefined) throw new CommandRejectedError(problem);
   const session = tx.tables.sessions.rows.get(foldSessionId(write.session))?.id;
-  if (session === undefined) throw new Refusal(`invalid session ${goQuote(write.session)}`);
-  if (isInVain(tx.tables, write)) return false;
+  if (session === undefined) throw new CommandRejectedError(`invalid session ${goQuote(write.session)}`);
+  if (failsKvCondition(tx.tables, write)) return false;
   const old = tx.tables.kv.rows.get(write.key);
   const lockIndex = (old?.lockIndex ?? 0) + (old?.session === session ? 0 : 1);
-  put(tx, old, entryOf(tx, write, old, { lockIndex, session }));
+  put(tx, old, buildEntry(tx, write, old, { lockIndex, session }));
   return true;
 }
 
 function unlock(tx: WriteTx, write: Put & { readonly session: string }): boolean {
   requireSession(write.session);
   const old = tx.tables.kv.rows.get(write.key);
-  if (old === undefined || isInVain(tx.tables, write)) return false;
-  put(tx, old, entryOf(tx, write, old, { lockIndex: old.lockIndex, session: "" }));
+  if (old === undefined || failsKvCondition(tx.tables, write)) return false;
+  put(tx, old, buildEntry(tx, write, old, { lockIndex: old.lockIndex, session: "" }));
   return true;
 }
 
 function requireSession(session: string): void {
-  if (session === "") throw new Refusal("missing session");
+  if (session === "") throw new CommandRejectedError("missing session");
 }
 
-/** True also when there was nothing to delete. */
+/** Deletes a key with check-and-set. Returns true if the key does not exist. */
 function deleteCas(tx: WriteTx, write: Extract<KvWrite, { readonly verb: "delete-cas" }>): boolean {
-  if (isInVain(tx.tables, write)) return false;
+  if (failsKvCondition(tx.tables, write)) return false;
   deleteKey(tx, write.key);
   return true;
 }
 
-/** One tombstone for all: whoever lists below the prefix finds nothing there, and then the index of the whole table counts. */
+/**
+ * Deletes a prefix and leaves a single tombstone. Lists of longer prefixes find nothing and fall
+ * back to the table's index.
+ */
 function deleteTree(tx: WriteTx, prefix: ByteString): void {
   const { kv } = tx.tables;
-  const freed = locksUnder(kv, prefix);
+  const freed = findLocksUnder(kv, prefix);
   if (kv.rows.deletePrefix(prefix) === 0) return;
   for (const at of freed) kv.by.session.delete(at);
-  if (prefix !== "") bury(tx, prefix);
+  if (prefix !== "") addTombstone(tx, prefix);
   tx.bump("kvs");
   tx.changedUnder(prefix);
-  tx.tell({ kind: "happened", what: { kind: "key", key: prefix, change: "delete-tree", index: tx.index, value: undefined, before: undefined } });
+  tx.emit({ kind: "happened", what: { kind: "key", key: prefix, change: "delete-tree", index: tx.index, value: undefined, before: undefined } });
 }
 
-/** Where locked keys under the prefix stand in the tree of locks: looked for there or among the keys, whichever are fewer. */
-function locksUnder({ rows, by }: Tables["kv"], prefix: ByteString): readonly string[] {
+/**
+ * Returns the session index keys of the locked entries under the prefix. Scans the entries or the
+ * session index, whichever is smaller.
+ */
+function findLocksUnder({ rows, by }: Tables["kv"], prefix: ByteString): readonly string[] {
   const found: string[] = [];
   let left = by.session.size;
   if (left === 0) return found;
   rows.scan(prefix, (at, { key, session }) => {
     if (!at.startsWith(prefix)) return false;
-    if (session !== "") found.push(compound(session, key));
+    if (session !== "") found.push(compoundKey(session, key));
     left -= 1;
     return left >= 0;
   });
@@ -180,35 +195,35 @@ function locksUnder({ rows, by }: Tables["kv"], prefix: ByteString): readonly st
   return found;
 }
 
-function bury(tx: WriteTx, key: ByteString): void {
+function addTombstone(tx: WriteTx, key: ByteString): void {
   tx.tables.tombstones.rows.set(key, tx.index);
   tx.bump("tombstones");
   const last = tx.events.at(-1);
-  if (last?.kind !== "tombstone") tx.tell({ kind: "tombstone", index: tx.index });
+  if (last?.kind !== "tombstone") tx.emit({ kind: "tombstone", index: tx.index });
 }
 
-function entryOf(tx: WriteTx, write: Put, old: KvEntry | undefined, held: { readonly lockIndex: number; readonly session: string }): KvEntry {
+function buildEntry(tx: WriteTx, write: Put, old: KvEntry | undefined, held: { readonly lockIndex: number; readonly session: string }): KvEntry {
   const createIndex = old?.createIndex ?? tx.index;
   const value = bytesToByteString(write.value);
-  // The old key's text is kept, so that a key that is written again and again does not hold one string in the row and another in the tree.
+  // Reuse the old key string, so that the row and the tree share one copy.
   return { key: old?.key ?? write.key, value, flags: write.flags, lockIndex: held.lockIndex, session: held.session, createIndex, modifyIndex: tx.index };
 }
 
-/** Puts a row unless it would change nothing: then no index moves and nobody wakes. */
+/** Stores an entry unless it is unchanged, in which case no index advances and no watcher wakes. */
 function put(tx: WriteTx, old: KvEntry | undefined, entry: KvEntry): void {
-  if (old !== undefined && same(old, entry)) return;
+  if (old !== undefined && isSameEntry(old, entry)) return;
   tx.tables.kv.put(entry);
   tx.bump("kvs");
   tx.changedKey(entry.key);
   const change = (old?.session ?? "") === entry.session ? "set" : entry.session === "" ? "unlock" : "lock";
-  tx.tell({ kind: "happened", what: { kind: "key", key: entry.key, change, index: tx.index, value: entry.value, before: old?.value } });
+  tx.emit({ kind: "happened", what: { kind: "key", key: entry.key, change, index: tx.index, value: entry.value, before: old?.value } });
 }
 
-function same(a: KvEntry, b: KvEntry): boolean {
+function isSameEntry(a: KvEntry, b: KvEntry): boolean {
   return a.value === b.value && a.flags === b.flags && a.session === b.session && a.lockIndex === b.lockIndex;
 }
 
-/** The keys that a session holds. */
+/** Returns the keys that a session has locked. */
 export function keysHeldBy(tx: WriteTx, session: string): readonly ByteString[] {
-  return tx.tables.kv.by.session.valuesUnder(under(session)).map(({ key }) => key);
+  return tx.tables.kv.by.session.valuesUnder(compoundKeyPrefix(session)).map(({ key }) => key);
 }

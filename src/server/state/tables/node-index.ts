@@ -1,35 +1,36 @@
 import type { WriteTx } from "../tx.ts";
-import { fold } from "./keys.ts";
+import { foldName } from "./keys.ts";
 import type { TableName, Tables } from "./tables.ts";
 
-/** Index of the last time that any node was removed. */
+/** Name of the index that records the most recent removal of any node. */
 const EXTINCTION = "node_last_extinction";
-/** What of a node has an index of its own: its row with its services, or its checks. */
+/** The parts of a node that have their own index: its row and services, or its checks. */
 type Part = "node" | "node-checks";
 
-/** This part of a node changed. */
+/** Advances the index of one part of a node. */
 export function bumpNode(tx: WriteTx, part: Part, node: string): void {
   tx.tables.indexes.rows.set(indexName(part, node), tx.index);
 }
 
-/** The node is gone: its indexes go, and the common one for what is not there grows. */
-export function extinguishNode(tx: WriteTx, node: string): void {
+/** Deletes a removed node's indexes and advances the shared index for missing nodes. */
+export function dropNodeIndexes(tx: WriteTx, node: string): void {
   for (const part of ["node", "node-checks"] as const) tx.tables.indexes.rows.delete(indexName(part, node));
   tx.tables.indexes.rows.set(EXTINCTION, tx.index);
 }
 
 /**
- * The index of a part of one node: its own; for checks where there never was any, that of the node; for a node that is not there that of the last
- * removal of any node, and before there was one that of the tables. So it never falls, and other nodes do not move it, as they do in Consul.
+ * Returns the index of one part of a node. Falls back to the node's index, then to the last removal
+ * of any node, then to the tables' index. The result never decreases and, unlike in Consul, is
+ * unaffected by changes to other nodes.
  */
-export function nodeIndex(tables: Tables, part: Part, node: string, wholeTables: readonly TableName[]): number {
+export function nodeIndex(tables: Tables, part: Part, node: string, fallbackTables: readonly TableName[]): number {
   const { rows: indexes } = tables.indexes;
-  return indexes.get(indexName(part, node)) ?? indexes.get(indexName("node", node)) ?? indexes.get(EXTINCTION) ?? tables.indexOf(...wholeTables);
+  return indexes.get(indexName(part, node)) ?? indexes.get(indexName("node", node)) ?? indexes.get(EXTINCTION) ?? tables.indexOf(...fallbackTables);
 }
 
 /**
- * The index of the checks of one node: their own, and where there never was any that of the last removal of any node, which may have taken some
- * with it. As far as the index of all checks, which Consul has in its place.
+ * Returns the index of a node's checks, falling back to the last removal of any node. It is capped
+ * at the checks table's index, which Consul reports instead.
  */
 export function checksOfNodeIndex(tables: Tables, node: string): number {
   const { rows: indexes } = tables.indexes;
@@ -37,5 +38,5 @@ export function checksOfNodeIndex(tables: Tables, node: string): number {
 }
 
 function indexName(part: Part, node: string): string {
-  return `${part}.${fold(node)}`;
+  return `${part}.${foldName(node)}`;
 }

@@ -2,60 +2,61 @@ import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { goQuote } from "../../../lib/util/go-quote.ts";
 import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
 import type { CatalogNode } from "../../../model/index.ts";
-import { Refusal } from "../outcome.ts";
-import { TOPIC } from "../reading.ts";
+import { CommandRejectedError } from "../outcome.ts";
+import { TOPIC } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import { deleteCheck } from "./checks.ts";
 import { deleteCoordinates } from "./coordinates.ts";
-import { compound, fold, under } from "./keys.ts";
-import { bumpNode, extinguishNode } from "./node-index.ts";
+import { compoundKey, foldName, compoundKeyPrefix } from "./keys.ts";
+import { bumpNode, dropNodeIndexes } from "./node-index.ts";
 import { bumpServicesOfNode } from "./service-index.ts";
 import { deleteService } from "./services.ts";
 import { endSessionsOfNode } from "./sessions.ts";
 import type { Tables } from "./tables.ts";
 
-export type NodeGiven = Omit<CatalogNode, "createIndex" | "modifyIndex">;
+export type CatalogNodeInput = Omit<CatalogNode, "createIndex" | "modifyIndex">;
 
 export function findNode(tables: Tables, name: string): CatalogNode | undefined {
-  return tables.nodes.rows.get(fold(name));
+  return tables.nodes.rows.get(foldName(name));
 }
 
 export function findNodeById(tables: Tables, id: string): CatalogNode | undefined {
-  return id === "" ? undefined : tables.nodes.by.id.get(fold(id));
+  return id === "" ? undefined : tables.nodes.by.id.get(foldName(id));
 }
 
 /**
- * Sets a node. One with the same id under another name is renamed: all that belonged to the old name goes. A name that belongs to a node with
- * another id, or is the same but for case, is refused while that node's `serfHealth` is not critical. Throws `Refusal`.
+ * Creates or updates a node. A known ID under a new name is a rename, which deletes everything
+ * under the old name. Throws `CommandRejectedError` if the name (ignoring case) belongs to another
+ * node whose `serfHealth` check is not critical.
  */
-export function ensureNode(tx: WriteTx, given: NodeGiven): void {
+export function ensureNode(tx: WriteTx, input: CatalogNodeInput): void {
   const { tables } = tx;
-  const old = nodeToReplace(tx, given) ?? findNode(tables, given.node);
-  if (given.node === "") throw new Refusal("object missing primary index");
-  const node: CatalogNode = { ...STABLE_SHAPE, ...given, createIndex: old?.createIndex ?? tx.index, modifyIndex: tx.index };
+  const old = nodeToReplace(tx, input) ?? findNode(tables, input.node);
+  if (input.node === "") throw new CommandRejectedError("object missing primary index");
+  const node: CatalogNode = { ...STABLE_SHAPE, ...input, createIndex: old?.createIndex ?? tx.index, modifyIndex: tx.index };
   if (old !== undefined && sameNode(old, node)) return;
   tables.nodes.put(node);
-  changed(tx, node.node);
+  recordChange(tx, node.node);
   bumpServicesOfNode(tx, node.node);
 }
 
-/** Removes a node with its services, checks, coordinates and sessions; nothing happens when there is none. */
+/** Deletes a node, if it exists, with its services, checks, coordinates and sessions. */
 export function deleteNode(tx: WriteTx, name: string): void {
   const { tables } = tx;
   const node = findNode(tables, name);
   if (node === undefined) return;
-  const mine = under(fold(name));
-  for (const { id } of tables.services.rows.valuesUnder(mine)) deleteService(tx, name, id);
-  for (const { checkId } of tables.checks.rows.valuesUnder(mine)) deleteCheck(tx, name, checkId);
+  const prefix = compoundKeyPrefix(foldName(name));
+  for (const { id } of tables.services.rows.valuesUnder(prefix)) deleteService(tx, name, id);
+  for (const { checkId } of tables.checks.rows.valuesUnder(prefix)) deleteCheck(tx, name, checkId);
   deleteCoordinates(tx, name);
-  tables.nodes.remove(fold(name));
-  changed(tx, name);
-  extinguishNode(tx, name);
+  tables.nodes.remove(foldName(name));
+  recordChange(tx, name);
+  dropNodeIndexes(tx, name);
   endSessionsOfNode(tx, name);
 }
 
-/** Whether two rows say the same, whatever their indexes. */
-export function sameNode(a: NodeGiven, b: NodeGiven): boolean {
+/** Compares two nodes, ignoring their indexes. */
+export function sameNode(a: CatalogNodeInput, b: CatalogNodeInput): boolean {
   return (
     a.id === b.id &&
     a.node === b.node &&
@@ -66,33 +67,36 @@ export function sameNode(a: NodeGiven, b: NodeGiven): boolean {
   );
 }
 
-/** The node that has this id. When it has another name it is removed under that name. */
-function nodeToReplace(tx: WriteTx, given: NodeGiven): CatalogNode | undefined {
-  if (given.id === "") return undefined;
-  const old = findNodeById(tx.tables, given.id);
+/** Returns the node with the same ID. If its name differs, deletes it under the old name. */
+function nodeToReplace(tx: WriteTx, input: CatalogNodeInput): CatalogNode | undefined {
+  if (input.id === "") return undefined;
+  const old = findNodeById(tx.tables, input.id);
   if (old === undefined) {
-    const taken = nameTaken(tx.tables, given, true);
-    if (taken !== undefined) throw new Refusal(`Error while renaming Node ID: ${goQuote(given.id)}: ${taken}`);
-  } else if (old.node !== given.node) {
-    const taken = nameTaken(tx.tables, given, false);
-    if (taken !== undefined) throw new Refusal(`Error while renaming Node ID: ${goQuote(given.id)} (${given.address}): ${taken}`);
+    const conflict = findNameConflict(tx.tables, input, true);
+    if (conflict !== undefined) throw new CommandRejectedError(`Error while renaming Node ID: ${goQuote(input.id)}: ${conflict}`);
+  } else if (old.node !== input.node) {
+    const conflict = findNameConflict(tx.tables, input, false);
+    if (conflict !== undefined) throw new CommandRejectedError(`Error while renaming Node ID: ${goQuote(input.id)} (${input.address}): ${conflict}`);
     deleteNode(tx, old.node);
   }
   return old;
 }
 
-/** Who has the name and is alive, in Consul's words. A node without id may be given one. */
-function nameTaken(tables: Tables, given: NodeGiven, mayLackId: boolean): string | undefined {
-  const holder = findNode(tables, given.node);
-  if (holder === undefined || holder.id === given.id || (holder.id === "" && mayLackId)) return undefined;
-  const health = tables.checks.rows.get(compound(fold(holder.node), fold("serfHealth")));
+/**
+ * Returns Consul's error message if a live node holds the name. With `mayLackId`, a node without an
+ * ID may be given one.
+ */
+function findNameConflict(tables: Tables, input: CatalogNodeInput, mayLackId: boolean): string | undefined {
+  const holder = findNode(tables, input.node);
+  if (holder === undefined || holder.id === input.id || (holder.id === "" && mayLackId)) return undefined;
+  const health = tables.checks.rows.get(compoundKey(foldName(holder.node), foldName("serfHealth")));
   if (health === undefined || health.status === "critical") return undefined;
-  return `Node name ${given.node} is reserved by node ${holder.id} with name ${holder.node} (${holder.address})`;
+  return `Node name ${input.node} is reserved by node ${holder.id} with name ${holder.node} (${holder.address})`;
 }
 
-function changed(tx: WriteTx, name: string): void {
+function recordChange(tx: WriteTx, name: string): void {
   tx.bump("nodes");
   bumpNode(tx, "node", name);
   tx.changedTopic(TOPIC.nodes);
-  tx.changedTopic(TOPIC.node(fold(name)));
+  tx.changedTopic(TOPIC.node(foldName(name)));
 }

@@ -2,54 +2,60 @@ import { goQuote } from "../../../lib/util/go-quote.ts";
 import { record, text } from "../../../lib/util/shape.ts";
 import { normalizeUuid } from "../../../lib/util/uuid.ts";
 import { type PreparedQuery, queryGiven } from "../../../model/index.ts";
-import { command, quiet } from "../command.ts";
+import { defineCommand, withoutResult } from "../command.ts";
 import { type Indexed, indexed } from "../indexed.ts";
-import { Refusal } from "../outcome.ts";
-import { type Reading, TOPIC, watchTopics } from "../reading.ts";
+import { CommandRejectedError } from "../outcome.ts";
+import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import type { WatchSet } from "../watch.ts";
 import { isNamed } from "./definitions.ts";
-import { fold } from "./keys.ts";
-import { foldSessionId, uuidFault } from "./session-id.ts";
+import { foldName } from "./keys.ts";
+import { foldSessionId, validateUuidFormat } from "./session-id.ts";
 import type { Tables } from "./tables.ts";
 
 export const QUERY_COMMANDS = {
-  /** Makes or replaces the query of that id. */
-  "query.set": command({
+  /** Creates or replaces the query with this ID. */
+  "query.set": defineCommand({
     number: 9,
     since: 0,
     neverHalfDone: true,
     body: record<{ readonly query: Omit<PreparedQuery, "createIndex" | "modifyIndex"> }>({ query: queryGiven }),
-    apply: quiet((tx, { query }) => applyQuerySet(tx, query)),
+    apply: withoutResult((tx, { query }) => applyQuerySet(tx, query)),
   }),
-  "query.delete": command({ number: 10, since: 0, body: record<{ readonly id: string }>({ id: text }), apply: quiet((tx, { id }) => deleteQuery(tx, id)) }),
+  "query.delete": defineCommand({ number: 10, since: 0, body: record<{ readonly id: string }>({ id: text }), apply: withoutResult((tx, { id }) => deleteQuery(tx, id)) }),
 };
 
-/** Makes or replaces a query. Throws `Refusal` when its name is another's (name or id), or its session is not there. Consul api-docs, query. */
-export function applyQuerySet(tx: WriteTx, given: Omit<PreparedQuery, "createIndex" | "modifyIndex">): void {
+/**
+ * Creates or replaces a prepared query. Throws `CommandRejectedError` if its name matches another
+ * query's name or ID, or if its session does not exist.
+ */
+export function applyQuerySet(tx: WriteTx, input: Omit<PreparedQuery, "createIndex" | "modifyIndex">): void {
   const { tables } = tx;
-  const old = tables.queries.rows.get(given.id);
-  const fault = faultOf(tables, given);
-  if (fault !== undefined) throw new Refusal(fault);
-  tables.queries.put({ ...given, createIndex: old?.createIndex ?? tx.index, modifyIndex: tx.index });
-  changed(tx);
+  const old = tables.queries.rows.get(input.id);
+  const problem = findQueryConflict(tables, input);
+  if (problem !== undefined) throw new CommandRejectedError(problem);
+  tables.queries.put({ ...input, createIndex: old?.createIndex ?? tx.index, modifyIndex: tx.index });
+  recordChange(tx);
 }
 
-type Given = Pick<PreparedQuery, "id" | "name" | "template" | "session">;
+type QueryIdentity = Pick<PreparedQuery, "id" | "name" | "template" | "session">;
 
-/** Why a query cannot be kept beside the others: its name is another's (name or id), or its session is not there. */
-function faultOf(tables: Tables, given: Given): string | undefined {
-  const { session } = given;
-  const taken = takenName(tables, given);
+/**
+ * Returns an error message if the query's name matches another query's name or ID, or if its
+ * session does not exist.
+ */
+function findQueryConflict(tables: Tables, input: QueryIdentity): string | undefined {
+  const { session } = input;
+  const taken = findNameConflict(tables, input);
   if (taken !== undefined || session === "") return taken;
-  const fault = uuidFault(session);
-  if (fault !== undefined) return `invalid session: index error: ${fault}`;
+  const problem = validateUuidFormat(session);
+  if (problem !== undefined) return `invalid session: index error: ${problem}`;
   return tables.sessions.rows.get(foldSessionId(session)) === undefined ? `invalid session ${goQuote(session)}` : undefined;
 }
 
-function takenName(tables: Tables, { id, name, template }: Given): string | undefined {
+function findNameConflict(tables: Tables, { id, name, template }: QueryIdentity): string | undefined {
   if (!isNamed({ name, template })) return undefined;
-  const named = tables.queries.by.name.get(fold(name))?.id;
+  const named = tables.queries.by.name.get(foldName(name))?.id;
   if (named !== undefined && named !== id) {
     return name === "" ? "a query template with an empty name already exists" : `name '${name}' aliases an existing query name`;
   }
@@ -57,52 +63,54 @@ function takenName(tables: Tables, { id, name, template }: Given): string | unde
 }
 
 export function deleteQuery(tx: WriteTx, id: string): void {
-  if (tx.tables.queries.remove(id) !== undefined) changed(tx);
+  if (tx.tables.queries.remove(id) !== undefined) recordChange(tx);
 }
 
-function changed(tx: WriteTx): void {
+function recordChange(tx: WriteTx): void {
   tx.bump("prepared-queries");
   tx.changedTopic(TOPIC.queries);
 }
 
-/** Reads of prepared queries; their index is the table's. */
+/** Reads prepared queries. All reads use the table's index. */
 export class QueryReader {
-  readonly #from: Reading;
+  readonly #source: ReadSource;
 
-  constructor(from: Reading) {
-    this.#from = from;
+  constructor(source: ReadSource) {
+    this.#source = source;
   }
 
   get(id: string, watch?: WatchSet): Indexed<PreparedQuery | undefined> {
-    return this.#indexed(watch, this.#from.tables.queries.rows.get(id));
+    return this.#indexed(watch, this.#source.tables.queries.rows.get(id));
   }
 
-  /** By id, by name, or else the template whose name is the longest beginning of it. */
+  /**
+   * Looks up a query by ID, then by name, then by the template with the longest matching prefix.
+   */
   find(idOrName: string, watch?: WatchSet): Indexed<PreparedQuery | undefined> {
-    const { rows, by } = this.#from.tables.queries;
-    const named = idOrName === "" ? undefined : (by.name.get(fold(idOrName)) ?? this.#template(idOrName));
+    const { rows, by } = this.#source.tables.queries;
+    const named = idOrName === "" ? undefined : (by.name.get(foldName(idOrName)) ?? this.#findTemplate(idOrName));
     return this.#indexed(watch, rows.get(normalizeUuid(idOrName)) ?? named);
   }
 
-  /** What stands against keeping this query; `undefined`: nothing. */
-  faultOf(given: Given): string | undefined {
-    return faultOf(this.#from.tables, given);
+  /** Returns the reason that the query cannot be stored, or `undefined` if it can. */
+  faultOf(input: QueryIdentity): string | undefined {
+    return findQueryConflict(this.#source.tables, input);
   }
 
   list(watch?: WatchSet): Indexed<readonly PreparedQuery[]> {
-    return this.#indexed(watch, this.#from.tables.queries.rows.valuesUnder(""));
+    return this.#indexed(watch, this.#source.tables.queries.rows.valuesUnder(""));
   }
 
-  #template(name: string): PreparedQuery | undefined {
+  #findTemplate(name: string): PreparedQuery | undefined {
     for (let length = name.length; length >= 0; length--) {
-      const query = this.#from.tables.queries.by.name.get(fold(name.slice(0, length)));
+      const query = this.#source.tables.queries.by.name.get(foldName(name.slice(0, length)));
       if (query !== undefined && query.template.type !== "") return query;
     }
     return undefined;
   }
 
   #indexed<T>(watch: WatchSet | undefined, value: T): Indexed<T> {
-    watchTopics(this.#from, watch, TOPIC.queries);
-    return indexed(this.#from.tables.indexOf("prepared-queries"), value);
+    watchTopics(this.#source, watch, TOPIC.queries);
+    return indexed(this.#source.tables.indexOf("prepared-queries"), value);
   }
 }

@@ -1,11 +1,14 @@
-/** What is wrong with a session's id, in Consul's words; `undefined`: nothing. It must be a UUID before it is looked up. */
-export function sessionIdFault(id: string): string | undefined {
-  const fault = uuidFault(id);
-  return fault === undefined ? undefined : `failed session lookup: index error: ${fault}`;
+/** Returns Consul's error message if the session ID is not a UUID, or else `undefined`. */
+export function validateSessionId(id: string): string | undefined {
+  const problem = validateUuidFormat(id);
+  return problem === undefined ? undefined : `failed session lookup: index error: ${problem}`;
 }
 
-/** What is wrong with a text that should be a UUID, in the words of Consul's index. */
-export function uuidFault(id: string): string | undefined {
+/**
+ * Returns the error message of Consul's UUID index if the string is not a UUID, or else
+ * `undefined`.
+ */
+export function validateUuidFormat(id: string): string | undefined {
   if (id.length !== 36) return "UUID must be 36 characters";
   const hyphens = id.split("-").length - 1;
   if (hyphens > 4) return `UUID should have maximum of 4 "-"; got ${hyphens}`;
@@ -16,7 +19,7 @@ export function uuidFault(id: string): string | undefined {
     : `Invalid UUID: encoding/hex: invalid byte: U+${(bad[0].codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, "0")} '${bad[0]}'`;
 }
 
-/** Ids are the same in either case of their letters. */
+/** Normalizes a session ID for case-insensitive lookup. */
 export function foldSessionId(id: string): string {
   return id.toLowerCase();
 }

@@ -2,129 +2,138 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import { record, text } from "../../../lib/util/shape.ts";
 import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
 import { type Session, sessionGiven } from "../../../model/index.ts";
-import { command, quiet } from "../command.ts";
+import { defineCommand, withoutResult } from "../command.ts";
 import { type Indexed, indexed } from "../indexed.ts";
-import { type Outcome, Refusal } from "../outcome.ts";
-import { type Reading, TOPIC, watchTopics } from "../reading.ts";
+import { type Outcome, CommandRejectedError } from "../outcome.ts";
+import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import type { WatchSet } from "../watch.ts";
-import { checksOf } from "./definitions.ts";
-import { compound, fold, under } from "./keys.ts";
+import { getSessionCheckIds } from "./definitions.ts";
+import { compoundKey, foldName, compoundKeyPrefix } from "./keys.ts";
 import { deleteKey, keysHeldBy, releaseKey } from "./kv.ts";
 import { deleteQuery } from "./queries.ts";
-import { foldSessionId, sessionIdFault } from "./session-id.ts";
+import { foldSessionId, validateSessionId } from "./session-id.ts";
 
-/** Consul's bound on the lock-delay, whatever the session says. Consul api-docs, session: LockDelay. */
+/** Consul's cap on lock-delay, regardless of the session's setting. */
 const MAX_LOCK_DELAY_NS = 60_000_000_000;
 
 export const SESSION_COMMANDS = {
-  /** Gives the session's id. */
-  "session.create": command({
+  /** Returns the session's ID. */
+  "session.create": defineCommand({
     number: 3,
     since: 0,
     neverHalfDone: true,
     body: record<{ readonly session: Omit<Session, "createIndex" | "modifyIndex"> }>({ session: sessionGiven }),
     apply: (tx, { session }): Outcome<string> => ({ kind: "done", value: applySessionCreate(tx, session) }),
   }),
-  "session.destroy": command({
+  "session.destroy": defineCommand({
     number: 4,
     since: 0,
     neverHalfDone: true,
     body: record<{ readonly id: string }>({ id: text }),
-    apply: quiet((tx, { id }) => applySessionDestroy(tx, id)),
+    apply: withoutResult((tx, { id }) => applySessionDestroy(tx, id)),
   }),
 };
 
-/** Makes a session when its node is there and none of its checks is missing or critical. Throws `Refusal`. */
-export function applySessionCreate(tx: WriteTx, given: Omit<Session, "createIndex" | "modifyIndex">): string {
-  const fault = sessionIdFault(given.id);
-  if (fault !== undefined) throw new Refusal(fault);
+/**
+ * Creates a session. Throws `CommandRejectedError` if its node is missing or any of its checks is
+ * missing or critical.
+ */
+export function applySessionCreate(tx: WriteTx, input: Omit<Session, "createIndex" | "modifyIndex">): string {
+  const problem = validateSessionId(input.id);
+  if (problem !== undefined) throw new CommandRejectedError(problem);
   const { tables } = tx;
-  // Ids are random: the same one again is the same command again, sent twice because its answer was lost.
-  if (tables.sessions.rows.get(foldSessionId(given.id)) !== undefined) return given.id;
-  if (tables.nodes.rows.get(fold(given.node)) === undefined) throw new Refusal("Missing node registration");
-  for (const checkId of checksOf(given)) {
-    const check = tables.checks.rows.get(compound(fold(given.node), fold(checkId)));
-    if (check === undefined) throw new Refusal(`Missing check '${checkId}' registration`);
-    if (check.status === "critical") throw new Refusal(`Check '${checkId}' is in critical state`);
+  // IDs are random, so a duplicate is a retry of the same command after a lost response.
+  if (tables.sessions.rows.get(foldSessionId(input.id)) !== undefined) return input.id;
+  if (tables.nodes.rows.get(foldName(input.node)) === undefined) throw new CommandRejectedError("Missing node registration");
+  for (const checkId of getSessionCheckIds(input)) {
+    const check = tables.checks.rows.get(compoundKey(foldName(input.node), foldName(checkId)));
+    if (check === undefined) throw new CommandRejectedError(`Missing check '${checkId}' registration`);
+    if (check.status === "critical") throw new CommandRejectedError(`Check '${checkId}' is in critical state`);
   }
-  const session: Session = { ...STABLE_SHAPE, ...given, createIndex: tx.index, modifyIndex: tx.index };
+  const session: Session = { ...STABLE_SHAPE, ...input, createIndex: tx.index, modifyIndex: tx.index };
   tables.sessions.put(session);
-  changed(tx, session);
-  tx.tell({ kind: "session-created", session });
+  recordChange(tx, session);
+  tx.emit({ kind: "session-created", session });
   return session.id;
 }
 
-/** Ends a session; nothing happens when there is none. Throws `Refusal` for an id that is not a UUID. */
+/** Destroys a session if it exists. Throws `CommandRejectedError` if the ID is not a UUID. */
 export function applySessionDestroy(tx: WriteTx, id: string): void {
-  const fault = sessionIdFault(id);
-  if (fault !== undefined) throw new Refusal(fault);
+  const problem = validateSessionId(id);
+  if (problem !== undefined) throw new CommandRejectedError(problem);
   endSession(tx, id);
 }
 
-/** Ends a session and frees or deletes what it held. Lock-delays are told, not kept: the state knows no time. */
+/**
+ * Invalidates a session and releases or deletes the keys it holds. Lock delays are emitted as
+ * events, because the state machine has no clock.
+ */
 export function endSession(tx: WriteTx, id: string): void {
   const { tables } = tx;
   const session = tables.sessions.remove(foldSessionId(id));
   if (session === undefined) return;
-  changed(tx, session);
-  tx.tell({ kind: "session-ended", id: session.id });
+  recordChange(tx, session);
+  tx.emit({ kind: "session-ended", id: session.id });
 
   const delayNs = Math.min(session.lockDelayNs, MAX_LOCK_DELAY_NS);
   for (const key of keysHeldBy(tx, session.id)) {
     if (session.behavior === "delete") deleteKey(tx, key);
     else releaseKey(tx, key);
-    if (delayNs > 0) tx.tell({ kind: "lock-freed", key, delayNs });
+    if (delayNs > 0) tx.emit({ kind: "lock-freed", key, delayNs });
   }
-  for (const query of tables.queries.by.session.valuesUnder(under(session.id))) {
+  for (const query of tables.queries.by.session.valuesUnder(compoundKeyPrefix(session.id))) {
     // Before log version 2, servers keep a query that spells its session in another case.
     if (tx.recordedVersion >= 2 || query.session === session.id) deleteQuery(tx, query.id);
   }
 }
 
-/** Ends all sessions that are bound to a check. */
+/** Invalidates all sessions that are bound to a check. */
 export function endSessionsOfCheck(tx: WriteTx, node: string, checkId: string): void {
-  for (const { id } of tx.tables.sessions.by.check.valuesUnder(under(fold(node), fold(checkId)))) endSession(tx, id);
+  for (const { id } of tx.tables.sessions.by.check.valuesUnder(compoundKeyPrefix(foldName(node), foldName(checkId)))) endSession(tx, id);
 }
 
 export function endSessionsOfNode(tx: WriteTx, node: string): void {
-  for (const { id } of tx.tables.sessions.by.node.valuesUnder(under(fold(node)))) endSession(tx, id);
+  for (const { id } of tx.tables.sessions.by.node.valuesUnder(compoundKeyPrefix(foldName(node)))) endSession(tx, id);
 }
 
-function changed(tx: WriteTx, session: Session): void {
+function recordChange(tx: WriteTx, session: Session): void {
   tx.bump("sessions");
   tx.changedTopic(TOPIC.sessions);
   tx.changedTopic(TOPIC.session(foldSessionId(session.id)));
-  tx.changedTopic(TOPIC.sessionsOfNode(fold(session.node)));
+  tx.changedTopic(TOPIC.sessionsOfNode(foldName(session.node)));
 }
 
-/** Reads of sessions; their index is the table's. */
+/** Reads sessions. All reads use the table's index. */
 export class SessionReader {
-  readonly #from: Reading;
+  readonly #source: ReadSource;
 
-  constructor(from: Reading) {
-    this.#from = from;
+  constructor(source: ReadSource) {
+    this.#source = source;
   }
 
-  /** Throws `KvorumError` with code `internal` and Consul's text for an id that is not a UUID. */
+  /**
+   * Returns a session. Throws `KvorumError` with code `internal` and Consul's message if the ID is
+   * not a UUID.
+   */
   get(id: string, watch?: WatchSet): Indexed<Session | undefined> {
-    const fault = sessionIdFault(id);
-    if (fault !== undefined) throw new KvorumError("internal", fault);
-    watchTopics(this.#from, watch, TOPIC.session(foldSessionId(id)));
-    return this.#indexed(this.#from.tables.sessions.rows.get(foldSessionId(id)));
+    const problem = validateSessionId(id);
+    if (problem !== undefined) throw new KvorumError("internal", problem);
+    watchTopics(this.#source, watch, TOPIC.session(foldSessionId(id)));
+    return this.#indexed(this.#source.tables.sessions.rows.get(foldSessionId(id)));
   }
 
   list(watch?: WatchSet): Indexed<readonly Session[]> {
-    watchTopics(this.#from, watch, TOPIC.sessions);
-    return this.#indexed(this.#from.tables.sessions.rows.valuesUnder(""));
+    watchTopics(this.#source, watch, TOPIC.sessions);
+    return this.#indexed(this.#source.tables.sessions.rows.valuesUnder(""));
   }
 
   node(node: string, watch?: WatchSet): Indexed<readonly Session[]> {
-    watchTopics(this.#from, watch, TOPIC.sessionsOfNode(fold(node)));
-    return this.#indexed(this.#from.tables.sessions.by.node.valuesUnder(under(fold(node))));
+    watchTopics(this.#source, watch, TOPIC.sessionsOfNode(foldName(node)));
+    return this.#indexed(this.#source.tables.sessions.by.node.valuesUnder(compoundKeyPrefix(foldName(node))));
   }
 
   #indexed<T>(value: T): Indexed<T> {
-    return indexed(this.#from.tables.indexOf("sessions"), value);
+    return indexed(this.#source.tables.indexOf("sessions"), value);
   }
 }

@@ -17,16 +17,19 @@ import {
 } from "../../../model/index.ts";
 import { type Indexed, indexed } from "../indexed.ts";
 import { isAssigned, isOnNetworks } from "../objects/swarm.ts";
-import { membersOf, nameKey } from "../objects/trees.ts";
-import { type Reading, TOPIC, watchTopics } from "../reading.ts";
+import { listGroupRows, nameKey } from "../objects/trees.ts";
+import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
 import type { Tables } from "./tables.ts";
 
-/** All objects of the orchestrator as of one moment: what planners and the API look at. Two of them can be compared, table by table (`differences`). */
+/**
+ * An immutable point-in-time view of all orchestrator objects, used by planners and the API. Two
+ * views can be diffed table by table.
+ */
 export interface SwarmView {
-  /** Of the last command applied, of whatever kind. */
+  /** Index of the last applied command of any type. */
   readonly index: number;
-  /** The cluster's one row; `undefined`: nobody has begun a swarm. */
+  /** The cluster object, or `undefined` if no swarm has been initialized. */
   readonly cluster: ClusterRow | undefined;
   readonly nodes: FrozenTree<NodeRow>;
   readonly services: FrozenTree<ServiceRow>;
@@ -34,77 +37,78 @@ export interface SwarmView {
   readonly networks: FrozenTree<NetworkRow>;
   readonly secrets: FrozenTree<SecretRow>;
   readonly configs: FrozenTree<ConfigRow>;
-  /** In the order of their ids. */
+  /** Returns a service's tasks, ordered by ID. */
   tasksOfService(serviceId: string): readonly TaskRow[];
   tasksOfNode(nodeId: string): readonly TaskRow[];
-  /** The id of the object that has this name, in whatever case of letters. */
+  /** Returns the ID of the object with this name, ignoring case. */
   idOf(table: "services" | "networks" | "secrets" | "configs", name: string): string | undefined;
 }
 
 const NOTHING = { tasks: [], secrets: [], configs: [], networks: [] } as const;
 
-/** Reads of the orchestrator's objects. */
+/** Reads the orchestrator's objects. */
 export class SwarmReader {
-  readonly #from: Reading & { readonly lastIndex: number };
+  readonly #source: ReadSource & { readonly lastIndex: number };
 
-  /** Who is on each network, as of which change. */
-  readonly #members = new Map<string, { readonly tables: Tables; readonly index: number; readonly members: NodeNetworks["networks"][number]["members"] }>();
+  /** Caches each network's members, along with the index at which they were computed. */
+  readonly #memberCache = new Map<string, { readonly tables: Tables; readonly index: number; readonly members: NodeNetworks["networks"][number]["members"] }>();
 
-  constructor(from: Reading & { readonly lastIndex: number }) {
-    this.#from = from;
+  constructor(source: ReadSource & { readonly lastIndex: number }) {
+    this.#source = source;
   }
 
-  /** All of them as of now, at once. */
+  /** Returns a view of the current state. */
   view(): SwarmView {
-    const { tables, lastIndex } = this.#from;
+    const { tables, lastIndex } = this.#source;
     const { rows, names, groups } = tables.objects;
     const tasks = rows.tasks.freeze();
     const byGroup = { rows: tasks, groups: groups.freeze() };
     const byName = names.freeze();
     return {
       index: lastIndex,
-      cluster: clusterOf(tables),
+      cluster: getCluster(tables),
       nodes: rows.nodes.freeze(),
       services: rows.services.freeze(),
       tasks,
       networks: rows.networks.freeze(),
       secrets: rows.secrets.freeze(),
       configs: rows.configs.freeze(),
-      tasksOfService: (serviceId) => membersOf(byGroup, "tasks", "service", serviceId),
-      tasksOfNode: (nodeId) => membersOf(byGroup, "tasks", "node", nodeId),
+      tasksOfService: (serviceId) => listGroupRows(byGroup, "tasks", "service", serviceId),
+      tasksOfNode: (nodeId) => listGroupRows(byGroup, "tasks", "node", nodeId),
       idOf: (table, name) => byName.get(nameKey(table, name.toLowerCase())),
     };
   }
 
-  /** Notes these tables as read, without reading them: for whoever compares views. */
+  /** Watches these tables without reading them, for callers that diff views. */
   watch(watch: WatchSet, ...tables: readonly SwarmTable[]): void {
-    watchTopics(this.#from, watch, ...tables.map(TOPIC.objects));
+    watchTopics(this.#source, watch, ...tables.map(TOPIC.objects));
   }
 
   cluster(watch?: WatchSet): Indexed<ClusterRow | undefined> {
-    return this.#indexed(TOPIC.objects("clusters"), watch, clusterOf(this.#from.tables));
+    return this.#indexed(TOPIC.objects("clusters"), watch, getCluster(this.#source.tables));
   }
 
-  /** A whole table, in the order of the ids. `indexOnly`: without its rows. */
+  /** Returns all rows of a table, ordered by ID, or just the index if `indexOnly` is set. */
   list<T extends SwarmTable>(table: T, watch?: WatchSet, indexOnly = false): Indexed<readonly SwarmRows[T][]> {
-    return this.#indexed(TOPIC.objects(table), watch, indexOnly ? [] : (this.#from.tables.objects.rows[table].valuesUnder("") as readonly SwarmRows[T][]));
+    return this.#indexed(TOPIC.objects(table), watch, indexOnly ? [] : (this.#source.tables.objects.rows[table].valuesUnder("") as readonly SwarmRows[T][]));
   }
 
   /**
-   * What a node has to run. Its index moves when there is other work, not when the node reports on it. `since` above 0: only what has changed after that index.
-   * `held`: the node takes a delta, and has these secrets, configs and networks.
+   * Returns a node's assignments. The index advances when they change, not when the node reports
+   * status. If `since` is positive, returns only later changes. If `held` is set, the node accepts
+   * a delta and already has those secrets, configs and networks.
    */
   assignments(nodeId: string, watch?: WatchSet, since = 0, held?: readonly string[]): Indexed<Assignments> {
-    const { objects, indexes } = this.#from.tables;
+    const { objects, indexes } = this.#source.tables;
     const row = objects.rows.nodes.get(nodeId);
     const node = row === undefined ? undefined : assignedNode(row);
     const topic = TOPIC.assignments(nodeId);
     const index = indexes.rows.get(topic) ?? 0;
-    watchTopics(this.#from, watch, topic);
+    watchTopics(this.#source, watch, topic);
     if (since > 0 && index === since) return indexed(index, { node, ...NOTHING, unchanged: "all" });
-    const changed = held === undefined ? undefined : objects.history.after(nodeId, since);
+    const changed = held === undefined ? undefined : objects.history.changedSince(nodeId, since);
     if (changed === undefined) {
-      const tasks = membersOf(tasksOf(objects), "tasks", "node", nodeId).filter(isAssigned);
+      const tasks = listGroupRows(taskTables(objects), "tasks", "node", nodeId).filter(isAssigned);
       const assignments = { node, tasks, ...rowsUsedBy(objects, tasks) };
       return indexed(index, since > 0 ? changesOf(assignments, since) : assignments);
     }
@@ -117,23 +121,23 @@ export class SwarmReader {
     return indexed(index, { node, tasks: NOTHING.tasks, ...rowsUsedBy(objects, delta.tasks, held), delta });
   }
 
-  /** The networks of a node's tasks, and who can be reached there. */
-  networksOf(nodeId: string, watch?: WatchSet): Indexed<NodeNetworks> {
-    const { objects, indexes } = this.#from.tables;
+  /** Returns the networks that a node uses and the addresses reachable on them. */
+  nodeNetworks(nodeId: string, watch?: WatchSet): Indexed<NodeNetworks> {
+    const { objects, indexes } = this.#source.tables;
     const { rows } = objects;
-    const own = membersOf(tasksOf(objects), "tasks", "node", nodeId).filter(isOnNetworks);
+    const own = listGroupRows(taskTables(objects), "tasks", "node", nodeId).filter(isOnNetworks);
     const all = rows.networks.valuesUnder("");
     const attached = all.filter(({ containers = [] }) => containers.some((container) => container.nodeId === nodeId));
     const ids = [...new Set([...own.flatMap(({ networks }) => networks.map(({ networkId }) => networkId)), ...attached.map(({ id }) => id)])];
     const topics = [TOPIC.assignments(nodeId), TOPIC.objects("clusters"), TOPIC.nodePlaces, TOPIC.attachable, ...ids.map(TOPIC.network)];
-    watchTopics(this.#from, watch, ...topics);
+    watchTopics(this.#source, watch, ...topics);
     const networks = ids.flatMap((id) => {
       const network = rows.networks.get(id);
-      return network === undefined ? [] : [{ network, members: this.#membersOf(network) }];
+      return network === undefined ? [] : [{ network, members: this.#getNetworkMembers(network) }];
     });
     const nodes = new Set(networks.flatMap(({ members }) => Object.keys(members)));
     return indexed(Math.max(...topics.map((topic) => indexes.rows.get(topic) ?? 0)), {
-      dataPathPort: clusterOf(this.#from.tables)?.dataPathPort ?? 0,
+      dataPathPort: getCluster(this.#source.tables)?.dataPathPort ?? 0,
       nodes: Object.fromEntries(
         [...nodes].map((id) => {
           const node = rows.nodes.get(id);
@@ -145,36 +149,39 @@ export class SwarmReader {
     });
   }
 
-  /** All nodes of a network ask for the same: it is made once for each change. */
-  #membersOf(network: NetworkRow): NodeNetworks["networks"][number]["members"] {
-    const { tables } = this.#from;
+  /**
+   * Returns a network's members. Cached per change, because every node on the network requests the
+   * same data.
+   */
+  #getNetworkMembers(network: NetworkRow): NodeNetworks["networks"][number]["members"] {
+    const { tables } = this.#source;
     const index = tables.indexes.rows.get(TOPIC.network(network.id)) ?? 0;
-    const known = this.#members.get(network.id);
-    if (known?.tables === tables && known.index === index) return known.members;
-    const members = addressesByNode(membersOf(tasksOf(tables.objects), "tasks", "network", network.id), network);
-    // Some are of networks that are gone.
-    if (this.#members.size > tables.objects.rows.networks.valuesUnder("").length) this.#members.clear();
-    this.#members.set(network.id, { tables, index, members });
+    const cached = this.#memberCache.get(network.id);
+    if (cached?.tables === tables && cached.index === index) return cached.members;
+    const members = addressesByNode(listGroupRows(taskTables(tables.objects), "tasks", "network", network.id), network);
+    // The cache contains entries for deleted networks.
+    if (this.#memberCache.size > tables.objects.rows.networks.valuesUnder("").length) this.#memberCache.clear();
+    this.#memberCache.set(network.id, { tables, index, members });
     return members;
   }
 
   #indexed<T>(topic: string, watch: WatchSet | undefined, value: T): Indexed<T> {
-    watchTopics(this.#from, watch, topic);
-    return indexed(this.#from.tables.indexes.rows.get(topic) ?? 0, value);
+    watchTopics(this.#source, watch, topic);
+    return indexed(this.#source.tables.indexes.rows.get(topic) ?? 0, value);
   }
 }
 
 function addressesByNode(tasks: readonly TaskRow[], { id, containers = [] }: NetworkRow): Readonly<Record<string, readonly string[]>> {
   const byNode: Record<string, string[]> = {};
-  const listOf = (nodeId: string): string[] => {
+  const getOrCreateList = (nodeId: string): string[] => {
     const found = byNode[nodeId] ?? [];
     byNode[nodeId] = found;
     return found;
   };
-  for (const { nodeId, address } of containers) listOf(nodeId).push(address.slice(0, address.indexOf("/")));
+  for (const { nodeId, address } of containers) getOrCreateList(nodeId).push(address.slice(0, address.indexOf("/")));
   for (const task of tasks) {
     if (!isOnNetworks(task)) continue;
-    const found = listOf(task.nodeId);
+    const found = getOrCreateList(task.nodeId);
     for (const { networkId, addresses } of task.networks) {
       if (networkId === id && addresses.length > 0) found.push(addresses.map((address) => address.slice(0, address.indexOf("/"))).join(" "));
     }
@@ -182,7 +189,10 @@ function addressesByNode(tasks: readonly TaskRow[], { id, containers = [] }: Net
   return byNode;
 }
 
-/** Secrets and configs that are `held` are left out: their data never changes. */
+/**
+ * Returns the secrets, configs and networks that the tasks use. Omits `held` secrets and configs,
+ * whose data is immutable.
+ */
 function rowsUsedBy(
   { rows }: Tables["objects"],
   tasks: readonly TaskRow[],
@@ -196,7 +206,7 @@ function rowsUsedBy(
   };
 }
 
-function tasksOf({ rows, groups }: Tables["objects"]): Parameters<typeof membersOf<"tasks">>[0] {
+function taskTables({ rows, groups }: Tables["objects"]): Parameters<typeof listGroupRows<"tasks">>[0] {
   return { rows: rows.tasks, groups };
 }
 
@@ -204,6 +214,6 @@ function assignedNode({ id, spec, observedRole }: NodeRow): AssignedNode {
   return { id, role: spec.Role, observedRole: observedRole ?? spec.Role, availability: spec.Availability };
 }
 
-function clusterOf(tables: Tables): ClusterRow | undefined {
+function getCluster(tables: Tables): ClusterRow | undefined {
   return tables.objects.rows.clusters.valuesUnder("")[0];
 }

@@ -3,14 +3,19 @@ import { decodeMsgpack } from "../../../lib/util/msgpack.ts";
 import { list, plain, type Shape, text, whole } from "../../../lib/util/shape.ts";
 import type { ChunkWriter } from "../snapshot-writer.ts";
 
-/** A part of the state as snapshots and restores see it. */
-export interface Stored {
-  /** The number of its rows in snapshots, for ever: a new table takes the next one (`records.ts`). */
+/** The interface through which snapshots and restores access a table. */
+export interface SnapshotTable {
+  /**
+   * The table's record type in snapshots. Never reuse one; a new table takes the next free number.
+   */
   readonly record: number;
   readonly trees: readonly CowTree<unknown>[];
-  /** Holds the rows as they are now. Each step of what it gives writes one. */
+  /** Freezes the current rows and returns a generator function that writes one row per step. */
   freeze(): (to: ChunkWriter) => Iterable<unknown>;
-  /** Puts the row of a record. Throws `KvorumError` with code `corrupt` that names the table when it is none. */
+  /**
+   * Loads a row from a snapshot record. Throws `KvorumError` with code `corrupt`, naming the table,
+   * if it is invalid.
+   */
   load(body: Uint8Array, name: string): void;
 }
 
@@ -20,49 +25,49 @@ export interface RowCodec<Row> {
   readonly read: (body: Uint8Array) => Row;
 }
 
-/** All that the state has to know of a table. Writing with all derived trees, snapshots and restores follow from it. */
+/** The definition of a table, from which index maintenance, snapshots and restores are derived. */
 export interface TableDefinition<Row, By extends string = never> {
   readonly record: number;
-  /** How a row stands in a snapshot: as MessagePack of this shape, or in a form of its own. */
+  /** The snapshot encoding of a row: a schema for MessagePack, or a custom codec. */
   readonly stored: Shape<Row> | RowCodec<Row>;
   readonly key: (row: Row) => string;
-  /** By what else rows are found: for each such tree the keys at which a row stands in it. */
+  /** The secondary indexes. Each function returns a row's keys in that index. */
   readonly by?: { readonly [B in By]: (row: Row) => readonly string[] };
-  /** For `maxUnder`. */
+  /** Returns the weight that `maxUnder` aggregates. */
   readonly weigh?: (row: Row) => number;
 }
 
-interface Derived<Row> {
+interface SecondaryIndex<Row> {
   readonly tree: CowTree<Row>;
   readonly keys: (row: Row) => readonly string[];
 }
 
-/** Rows by their key, and by whatever else they are looked for. */
-export class Table<Row, By extends string = never> implements Stored {
+/** A table with a primary key and secondary indexes. */
+export class Table<Row, By extends string = never> implements SnapshotTable {
   readonly record: number;
   readonly rows: CowTree<Row>;
   readonly by: { readonly [B in By]: CowTree<Row> };
   readonly #definition: TableDefinition<Row, By>;
-  readonly #derived: readonly Derived<Row>[];
+  readonly #secondaryIndexes: readonly SecondaryIndex<Row>[];
 
   constructor(definition: TableDefinition<Row, By>) {
     this.#definition = definition;
     this.record = definition.record;
     this.rows = new CowTree<Row>(definition.weigh);
-    const keys = Object.entries(definition.by ?? {}) as [By, Derived<Row>["keys"]][];
-    const derived = keys.map(([name, keysOf]) => [name, { tree: new CowTree<Row>(), keys: keysOf }] as const);
-    this.#derived = derived.map(([, one]) => one);
+    const keys = Object.entries(definition.by ?? {}) as [By, SecondaryIndex<Row>["keys"]][];
+    const derived = keys.map(([name, getKeys]) => [name, { tree: new CowTree<Row>(), keys: getKeys }] as const);
+    this.#secondaryIndexes = derived.map(([, one]) => one);
     this.by = Object.fromEntries(derived.map(([name, { tree }]) => [name, tree])) as { readonly [B in By]: CowTree<Row> };
   }
 
   get trees(): readonly CowTree<unknown>[] {
-    return [this.rows, ...this.#derived.map(({ tree }) => tree)] as CowTree<unknown>[];
+    return [this.rows, ...this.#secondaryIndexes.map(({ tree }) => tree)] as CowTree<unknown>[];
   }
 
-  /** Gives the row that this one replaces. */
+  /** Stores a row and returns the one it replaces. */
   put(row: Row): Row | undefined {
     const before = this.rows.set(this.#definition.key(row), row);
-    for (const { tree, keys } of this.#derived) {
+    for (const { tree, keys } of this.#secondaryIndexes) {
       const now = keys(row);
       if (before !== undefined) for (const key of keys(before)) if (!now.includes(key)) tree.delete(key);
       for (const key of now) tree.set(key, row);
@@ -70,17 +75,17 @@ export class Table<Row, By extends string = never> implements Stored {
     return before;
   }
 
-  /** Gives the row that stood there. */
+  /** Deletes a row and returns it. */
   remove(key: string): Row | undefined {
     const before = this.rows.delete(key);
-    if (before !== undefined) for (const { tree, keys } of this.#derived) for (const at of keys(before)) tree.delete(at);
+    if (before !== undefined) for (const { tree, keys } of this.#secondaryIndexes) for (const at of keys(before)) tree.delete(at);
     return before;
   }
 
   freeze(): (to: ChunkWriter) => Iterable<unknown> {
     const { stored } = this.#definition;
     const rows = this.rows.freeze();
-    return typeof stored === "function" ? written(rows, (to, _, row) => to.add(this.record, row)) : written(rows, (to, _, row) => stored.write(to, row));
+    return typeof stored === "function" ? createRowWriter(rows, (to, _, row) => to.add(this.record, row)) : createRowWriter(rows, (to, _, row) => stored.write(to, row));
   }
 
   load(body: Uint8Array, name: string): void {
@@ -91,12 +96,12 @@ export class Table<Row, By extends string = never> implements Stored {
 
 const cells: Shape<readonly unknown[]> = list(plain);
 
-/** Indexes by name. */
-export class IndexTable implements Stored {
+/** Maps names to the Raft index of their last change. */
+export class IndexTable implements SnapshotTable {
   readonly record: number;
   readonly rows: CowTree<number>;
 
-  /** `weighed`: for `maxUnder`. */
+  /** Set `weighed` to support `maxUnder`. */
   constructor(record: number, { weighed = false }: { readonly weighed?: boolean } = {}) {
     this.record = record;
     this.rows = new CowTree<number>(weighed ? (index) => index : undefined);
@@ -107,7 +112,7 @@ export class IndexTable implements Stored {
   }
 
   freeze(): (to: ChunkWriter) => Iterable<unknown> {
-    return written(this.rows.freeze(), (to, name, index) => to.add(this.record, [name, index]));
+    return createRowWriter(this.rows.freeze(), (to, name, index) => to.add(this.record, [name, index]));
   }
 
   load(body: Uint8Array, name: string): void {
@@ -116,8 +121,11 @@ export class IndexTable implements Stored {
   }
 }
 
-/** One row a step, so that whoever steps can stop between any two. */
-export function written<V>(tree: TreeView<V>, write: (to: ChunkWriter, key: string, row: V) => void): (to: ChunkWriter) => Iterable<unknown> {
+/**
+ * Returns a generator function that writes one row per step, so that the caller can pause between
+ * rows.
+ */
+export function createRowWriter<V>(tree: TreeView<V>, write: (to: ChunkWriter, key: string, row: V) => void): (to: ChunkWriter) => Iterable<unknown> {
   return function* (to) {
     for (const [key, row] of tree.entries()) {
       write(to, key, row);

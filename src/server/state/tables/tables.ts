@@ -1,14 +1,14 @@
 import type { SavePoint } from "../../../lib/util/cow-tree.ts";
 import { ObjectTrees } from "../objects/trees.ts";
 import { AUTOPILOT, CHECKS, COORDINATES, KV, NODES, QUERIES, REMOVALS, SERVICES, SESSIONS } from "./definitions.ts";
-import { IndexTable, type Stored, Table } from "./table.ts";
+import { IndexTable, type SnapshotTable, Table } from "./table.ts";
 
-/** Names of the tables whose last change is kept, as a blocking query on a whole table compares with it. */
+/** The tables whose last modification index is tracked for table-wide blocking queries. */
 export type TableName = "kvs" | "tombstones" | "sessions" | "nodes" | "services" | "checks" | "prepared-queries" | "coordinates" | "autopilot-config";
 
-/** All of the state, in the order in which a snapshot has it. */
+/** All tables of the state, in snapshot order. */
 export class Tables {
-  /** Table, or `service.` and a name → index of the last change. */
+  /** Maps a table name, or a key such as `service.<name>`, to the index of its last change. */
   readonly indexes = new IndexTable(2);
   readonly nodes = new Table(NODES);
   readonly services = new Table(SERVICES);
@@ -17,16 +17,16 @@ export class Tables {
   readonly queries = new Table(QUERIES);
   readonly coordinates = new Table(COORDINATES);
   readonly autopilot = new Table(AUTOPILOT);
-  /** Key or prefix that was deleted → index of the deletion. */
+  /** Maps a deleted key or prefix to the index of the deletion. */
   readonly tombstones = new IndexTable(10, { weighed: true });
   readonly removals = new Table(REMOVALS);
-  /** The generic tables (`objects`). */
+  /** The orchestrator and ACL tables (see `objects/`). */
   readonly objects = new ObjectTrees();
   readonly kv = new Table(KV);
   readonly #trees = this.stored.flatMap(([, { trees }]) => trees);
 
-  /** Each with its name. */
-  get stored(): readonly (readonly [string, Stored])[] {
+  /** All tables with their names. */
+  get stored(): readonly (readonly [string, SnapshotTable])[] {
     return Object.entries(this);
   }
 
@@ -41,7 +41,7 @@ export class Tables {
     });
   }
 
-  /** The greatest of the last changes of these tables; 0 when there was none. */
+  /** Returns the highest last-change index among these tables, or 0. */
   indexOf(...tables: readonly TableName[]): number {
     return Math.max(0, ...tables.map((table) => this.indexes.rows.get(table) ?? 0));
   }

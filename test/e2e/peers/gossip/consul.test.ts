@@ -19,47 +19,47 @@ import { cannotRun } from "../../../support/missing.ts";
 import { removeFolder, scratchFolder } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { CONSUL, ConsulAgent } from "../../../unit/cluster/gossip/support/consul-agent.ts";
-import { type OwnMember, startOwn, statusOf } from "../../../unit/cluster/gossip/support/pools.ts";
+import { type TestGossipMember, startTestMember, getMemberStatus } from "../../../unit/cluster/gossip/support/pools.ts";
 import { SERF, SerfAgent } from "../../../unit/cluster/gossip/support/serf-agent.ts";
 
 const FAILED_MS = 60_000;
 const KEY = Buffer.alloc(32, 3).toString("base64");
 
-interface Place {
+interface TestEnv {
   readonly net: string;
   readonly folder: string;
 }
 
-async function place(t: TestContext, what: string): Promise<Place | undefined> {
+async function setUp(t: TestContext, what: string): Promise<TestEnv | undefined> {
   if (CONSUL === undefined) {
     cannotRun(t, `the real Consul 1.8.7, for ${what}`);
     return undefined;
   }
-  const folder = scratchFolder("consul");
-  t.after(() => removeFolder(folder));
-  return { net: await freeLoopback(), folder };
+  const directory = scratchFolder("consul");
+  t.after(() => removeFolder(directory));
+  return { net: await freeLoopback(), folder: directory };
 }
 
-/** A client agent of ours, as far as gossip goes. */
-function client(name: string, bind: string, settings: { readonly encrypt?: string; readonly datacenter?: string } = {}): Promise<OwnMember> {
+/** Starts a Kvorum gossip member with a client agent's tags. */
+function client(name: string, bind: string, settings: { readonly encrypt?: string; readonly datacenter?: string } = {}): Promise<TestGossipMember> {
   const id = randomUUID();
   const datacenter = settings.datacenter ?? "dc1";
   const encryption = settings.encrypt === undefined ? {} : { encryption: { keys: [Buffer.from(settings.encrypt, "base64")] } };
-  return startOwn({ name, bind, tags: clientTags({ datacenter, id }), guard: lanGuard({ datacenter, name, id }), ...encryption });
+  return startTestMember({ name, bind, tags: clientTags({ datacenter, id }), guard: lanGuard({ datacenter, name, id }), ...encryption });
 }
 
-describe("the LAN pool of a real Consul", () => {
-  it("takes us for a client: alive, failed, left, in its catalog too; and its own agents are what their tags say", async (t) => {
-    const at = await place(t, "mixed LAN pools");
+describe("interoperability with a real Consul LAN pool", () => {
+  it("Consul tracks a Kvorum client as alive, failed and left in its members and catalog", async (t) => {
+    const at = await setUp(t, "mixed LAN pools");
     if (at === undefined) return;
-    const { net, folder } = at;
-    await using server = await ConsulAgent.start({ name: "server", host: `${net}.1`, folder, args: ["-server", "-bootstrap-expect=1", `-encrypt=${KEY}`] });
-    await using agent = await ConsulAgent.start({ name: "agent", host: `${net}.2`, folder, args: [`-encrypt=${KEY}`, `-retry-join=${net}.1`] });
+    const { net, folder: directory } = at;
+    await using server = await ConsulAgent.start({ name: "server", host: `${net}.1`, folder: directory, args: ["-server", "-bootstrap-expect=1", `-encrypt=${KEY}`] });
+    await using agent = await ConsulAgent.start({ name: "agent", host: `${net}.2`, folder: directory, args: [`-encrypt=${KEY}`, `-retry-join=${net}.1`] });
     let us = await client("us", `${net}.3:8301`, { encrypt: KEY });
     t.after(() => us[Symbol.asyncDispose]());
 
     assert.equal((await us.gossip.join([`${net}.1`])).joined, 1);
-    await until("we see both", () => statusOf(us, "server") === "alive" && statusOf(us, "agent") === "alive");
+    await until("we see both", () => getMemberStatus(us, "server") === "alive" && getMemberStatus(us, "agent") === "alive");
     const info = parseServerTags(us.gossip.member("server") ?? assert.fail());
     assert.deepEqual([info?.datacenter, info?.port, info?.build, info?.raftVersion, info?.bootstrap], ["dc1", 8300, "1.8.7", 3, true]);
     assert.equal(parseServerTags(us.gossip.member("agent") ?? assert.fail()), undefined);
@@ -77,26 +77,26 @@ describe("the LAN pool of a real Consul", () => {
     await until("they see us gone", async () => (await server.statuses()).get("us") === 3 && (await health()) === undefined, FAILED_MS);
   });
 
-  it("exchanges user events and keys with us", async (t) => {
-    const at = await place(t, "events and keys in mixed pools");
+  it("exchanges user events and keyring changes", async (t) => {
+    const at = await setUp(t, "events and keys in mixed pools");
     if (at === undefined) return;
-    const { net, folder } = at;
-    await using server = await ConsulAgent.start({ name: "server", host: `${net}.1`, folder, args: ["-server", "-bootstrap-expect=1", `-encrypt=${KEY}`] });
+    const { net, folder: directory } = at;
+    await using server = await ConsulAgent.start({ name: "server", host: `${net}.1`, folder: directory, args: ["-server", "-bootstrap-expect=1", `-encrypt=${KEY}`] });
     await using us = await client("us", `${net}.3:8301`, { encrypt: KEY });
     await us.gossip.join([`${net}.1`]);
     await until("the server has a leader", async () => (await server.get("/v1/status/leader")) !== "", FAILED_MS);
     await until("it sees us", async () => (await server.statuses()).get("us") === 1);
 
     await server.command("event", "-name=deploy", "-node=us|x", "v2");
-    const event = await until("we hear its event", () => us.events.map(decodeUserEvent).find((each) => each?.name === "deploy"));
+    const event = await until("Consul's event is received", () => us.events.map(decodeUserEvent).find((each) => each?.name === "deploy"));
     assert.deepEqual([Buffer.from(event.payload).toString(), event.nodeFilter, event.version], ["v2", "us|x", 1]);
     const own = encodeUserEvent({ id: randomUUID(), name: "ours", payload: Buffer.alloc(40, "p"), nodeFilter: "", serviceFilter: "", tagFilter: "" });
     us.gossip.fireEvent(own.name, own.payload);
-    const heard = await until("it hears ours", async () => ((await server.get("/v1/event/list?name=ours")) as { Payload: string }[])[0]);
-    assert.equal(Buffer.from(heard.Payload, "base64").toString(), "p".repeat(40));
+    const received = await until("Consul receives our event", async () => ((await server.get("/v1/event/list?name=ours")) as { Payload: string }[])[0]);
+    assert.equal(Buffer.from(received.Payload, "base64").toString(), "p".repeat(40));
 
     const second = Buffer.alloc(32, 4).toString("base64");
-    // Keys are changed by queries: whom the datagram misses answers when it is asked again.
+    // Key changes use UDP queries, so retry if a datagram is lost.
     const { keys } = await until("both have both keys", async () => {
       await server.command("keyring", `-install=${second}`);
       const listed = await us.gossip.keys.list();
@@ -111,12 +111,12 @@ describe("the LAN pool of a real Consul", () => {
     await until("they list it", async () => line.test(await server.command("keyring", "-list")));
   });
 
-  it("is told apart from other datacenters, and takes serf agents with its tags for clients", async (t) => {
-    const at = await place(t, "guards of mixed pools");
+  it("rejects other datacenters and accepts Serf agents with client tags", async (t) => {
+    const at = await setUp(t, "guards of mixed pools");
     if (at === undefined || SERF === undefined) return SERF === undefined ? cannotRun(t, "the real serf agent, for Consul's tags") : undefined;
-    const { net, folder } = at;
+    const { net, folder: directory } = at;
     const [name, id] = ["boss", randomUUID()];
-    await using boss = await startOwn({
+    await using leader = await startTestMember({
       name,
       bind: `${net}.1:8301`,
       tags: lanServerTags({ datacenter: "dc1", id, port: 8300, bootstrap: true }),
@@ -125,9 +125,9 @@ describe("the LAN pool of a real Consul", () => {
     const tag = (key: string, value: string): readonly string[] => ["-tag", `${key}=${value}`];
     const tags = Object.entries({ role: "node", dc: "dc1", segment: "", id: randomUUID(), vsn: "2", vsn_min: "2", vsn_max: "3", build: "1.8.7:" });
     const args = tags.flatMap(([key, value]) => tag(key, value));
-    await using serf = await SerfAgent.start({ name: "serf", host: `${net}.2`, folder, args: [...args, `-join=${net}.1:8301`] });
-    await using stranger = await ConsulAgent.start({ name: "stranger", host: `${net}.4`, folder, args: ["-datacenter=dc2"] });
-    await using agent = await ConsulAgent.start({ name: "agent", host: `${net}.3`, folder, args: [`-retry-join=${net}.1`] });
+    await using serf = await SerfAgent.start({ name: "serf", host: `${net}.2`, folder: directory, args: [...args, `-join=${net}.1:8301`] });
+    await using stranger = await ConsulAgent.start({ name: "stranger", host: `${net}.4`, folder: directory, args: ["-datacenter=dc2"] });
+    await using agent = await ConsulAgent.start({ name: "agent", host: `${net}.3`, folder: directory, args: [`-retry-join=${net}.1`] });
 
     for (const line of [/boss +127\S+ +alive +server +1\.8\.7/, /serf +127\S+ +alive +client +1\.8\.7/])
       await until(`the agent sees ${line}`, async () => line.test(await agent.command("members")));
@@ -136,32 +136,32 @@ describe("the LAN pool of a real Consul", () => {
       return known.Stats.consul.known_servers === "1";
     });
     await assert.rejects(stranger.command("join", `${net}.1`));
-    assert.equal(boss.gossip.member("stranger"), undefined);
-    assert.ok((await boss.counted("memberlist.msg.refused")) >= 1);
-    const { joined, errors } = await boss.gossip.join([`${net}.4`]);
+    assert.equal(leader.gossip.member("stranger"), undefined);
+    assert.ok((await leader.getCounter("memberlist.msg.refused")) >= 1);
+    const { joined, errors } = await leader.gossip.join([`${net}.4`]);
     assert.equal(joined, 0);
     assert.match(errors[0]?.message ?? "", /closed the stream|refused/);
     await until("the serf agent sees Consul's", async () => (await serf.statuses()).get("agent") === "alive");
   });
 });
 
-describe("the WAN pool of a real Consul", () => {
-  it("takes our servers and refuses everybody else, on either side", async (t) => {
-    const at = await place(t, "mixed WAN pools");
+describe("interoperability with a real Consul WAN pool", () => {
+  it("admits only servers on both sides", async (t) => {
+    const at = await setUp(t, "mixed WAN pools");
     if (at === undefined) return;
-    const { net, folder } = at;
-    await using server = await ConsulAgent.start({ name: "theirs", host: `${net}.1`, folder, args: ["-server", "-bootstrap-expect=1"] });
+    const { net, folder: directory } = at;
+    await using server = await ConsulAgent.start({ name: "theirs", host: `${net}.1`, folder: directory, args: ["-server", "-bootstrap-expect=1"] });
     const timing = withOverrides(WAN, { gossipIntervalMs: 200 });
     const tags = wanServerTags({ datacenter: "dc2", id: randomUUID(), port: 8300 });
-    await using us = await startOwn({ name: "ours.dc2", bind: `${net}.2:8302`, tags, timing, guard: wanGuard(), label: "wan" });
-    await using nobody = await startOwn({ name: "nobody", bind: `${net}.3:8302`, timing: LAN });
+    await using us = await startTestMember({ name: "ours.dc2", bind: `${net}.2:8302`, tags, timing, guard: wanGuard(), label: "wan" });
+    await using nonServer = await startTestMember({ name: "nobody", bind: `${net}.3:8302`, timing: LAN });
 
     assert.equal((await us.gossip.join([`theirs.dc1/${net}.1:8302`])).joined, 1);
     await until("they see us", async () => (await server.statuses("wan")).get("ours.dc2") === 1);
     const theirs = parseServerTags(us.gossip.member("theirs.dc1") ?? assert.fail());
     assert.deepEqual([theirs?.shortName, theirs?.datacenter, theirs?.wanJoinPort], ["theirs", "dc1", undefined]);
     await until("dc2 is a datacenter", async () => ((await server.get("/v1/catalog/datacenters")) as string[]).includes("dc2"));
-    await nobody.gossip.join([`${net}.2:8302`, `${net}.1:8302`]);
+    await nonServer.gossip.join([`${net}.2:8302`, `${net}.1:8302`]);
     assert.equal(us.gossip.member("nobody"), undefined);
     assert.equal((await server.statuses("wan")).has("nobody"), false);
   });

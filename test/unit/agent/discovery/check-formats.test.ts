@@ -4,14 +4,14 @@ import { worstOf } from "../../../../src/agent/discovery/checks/alias.ts";
 import { decodeStatus, encodeRequest } from "../../../../src/agent/discovery/checks/grpc.ts";
 import { cutReport, programOutput } from "../../../../src/agent/discovery/checks/output.ts";
 import { Thresholds } from "../../../../src/agent/discovery/checks/thresholds.ts";
-import { engineOf, unframed } from "../../../../src/lib/docker-client/index.ts";
+import { parseDockerHost, stripFrameHeaders } from "../../../../src/lib/docker-client/index.ts";
 
 describe("the Docker Engine of checks", () => {
   it("is where DOCKER_HOST says: at a socket or a port, and else at the usual socket", () => {
-    assert.deepEqual(engineOf(""), { url: "http://docker", socketPath: "/var/run/docker.sock" });
-    assert.deepEqual(engineOf("unix:///run/user/1/docker.sock"), { url: "http://docker", socketPath: "/run/user/1/docker.sock" });
-    assert.deepEqual(engineOf("tcp://10.0.0.1:2375/"), { url: "http://10.0.0.1:2375", socketPath: undefined });
-    assert.throws(() => engineOf("ssh://host"), { code: "unavailable", message: /^Invalid Docker host "ssh:\/\/host"/ });
+    assert.deepEqual(parseDockerHost(""), { url: "http://docker", socketPath: "/var/run/docker.sock" });
+    assert.deepEqual(parseDockerHost("unix:///run/user/1/docker.sock"), { url: "http://docker", socketPath: "/run/user/1/docker.sock" });
+    assert.deepEqual(parseDockerHost("tcp://10.0.0.1:2375/"), { url: "http://10.0.0.1:2375", socketPath: undefined });
+    assert.throws(() => parseDockerHost("ssh://host"), { code: "unavailable", message: /^Invalid Docker host "ssh:\/\/host"/ });
   });
 });
 
@@ -53,8 +53,8 @@ describe("what checks read and write", () => {
 
   it("undoes Docker's frames (Docker Engine API, attach)", () => {
     const frame = (stream: number, text: string): Buffer => Buffer.concat([Buffer.from([stream, 0, 0, 0, 0, 0, 0, text.length]), Buffer.from(text)]);
-    assert.equal(unframed(Buffer.concat([frame(1, "out "), frame(2, "err")])).toString(), "out err");
-    assert.equal(unframed(Buffer.from([1, 0, 0])).toString(), "");
+    assert.equal(stripFrameHeaders(Buffer.concat([frame(1, "out "), frame(2, "err")])).toString(), "out err");
+    assert.equal(stripFrameHeaders(Buffer.from([1, 0, 0])).toString(), "");
   });
 
   it("writes and reads gRPC's health messages", () => {

@@ -6,7 +6,7 @@ import { after } from "node:test";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { type Backend, type RequestOf, translateCutoffs } from "../../../../src/model/index.ts";
 import { until } from "../../../support/until.ts";
-import { Bench, done } from "../../server/state/harness.ts";
+import { StoreHarness, assertDone } from "../../server/state/harness.ts";
 import { NODE, startAgent, type World } from "./support.ts";
 import { TurnedClock } from "./turned-clock.ts";
 
@@ -16,7 +16,7 @@ after(() => Promise.all(folders.map((each) => rm(each, { recursive: true }))));
 /** The real state behind an agent that dies, comes back, and is cut off. */
 export class Place {
   readonly clock = new TurnedClock();
-  readonly #bench = new Bench();
+  readonly #bench = new StoreHarness();
   readonly #folder: string;
   cut = false;
   /** What is written is done, and nobody answers. */
@@ -62,7 +62,7 @@ export class Place {
   /** Somebody takes it out of the catalog, a second after whatever was before. */
   async remove(what: { readonly serviceId?: string; readonly checkId?: string }): Promise<void> {
     await this.clock.pass(1_000);
-    done(this.#bench.run("catalog.remove", { node: "N1", serviceId: "", checkId: "", ...what, at: this.#leaderTime }));
+    assertDone(this.#bench.run("catalog.remove", { node: "N1", serviceId: "", checkId: "", ...what, at: this.#leaderTime }));
     await this.clock.pass(1_000);
   }
 
@@ -70,14 +70,14 @@ export class Place {
   saved(): () => void {
     const chunks = [...this.#bench.store.snapshot().chunks()];
     return () => {
-      done(this.#bench.run("restore", { step: "begin", id: "r" }));
-      for (const [number, bytes] of chunks.entries()) done(this.#bench.run("restore", { step: "chunk", id: "r", number, bytes }));
-      done(this.#bench.run("restore", { step: "commit", id: "r", chunks: chunks.length }));
+      assertDone(this.#bench.run("restore", { step: "begin", id: "r" }));
+      for (const [number, bytes] of chunks.entries()) assertDone(this.#bench.run("restore", { step: "chunk", id: "r", number, bytes }));
+      assertDone(this.#bench.run("restore", { step: "commit", id: "r", chunks: chunks.length }));
     };
   }
 
   removeNode(): void {
-    done(this.#bench.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "" }));
+    assertDone(this.#bench.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "" }));
   }
 
   async fullSync(): Promise<void> {
@@ -123,13 +123,13 @@ export class Place {
     if (method === "Catalog.Register") return this.#register(request);
     const { byOwner, serviceId, checkId } = request as RequestOf<"Catalog.Deregister">;
     assert(method === "Catalog.Deregister" && byOwner === true, "an agent says that it is the owner");
-    return done(this.#bench.run("catalog.deregister", { node: NODE.node, serviceId, checkId }));
+    return assertDone(this.#bench.run("catalog.deregister", { node: NODE.node, serviceId, checkId }));
   }
 
   #register({ registration, heeds, sentAt }: RequestOf<"Catalog.Register">): unknown {
-    if (heeds === undefined) return done(this.#bench.run("catalog.register", registration));
+    if (heeds === undefined) return assertDone(this.#bench.run("catalog.register", registration));
     const outcome = this.#bench.run("catalog.sync", { registration, heeds: translateCutoffs(heeds, sentAt, this.#leaderTime) });
-    done(outcome);
+    assertDone(outcome);
     return outcome.kind === "done" ? outcome.value : undefined;
   }
 }

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { TaskController } from "../../../../src/agent/tasks/controller.ts";
-import { TaskFault } from "../../../../src/agent/tasks/fault.ts";
-import type { Driver, Facts } from "../../../../src/agent/tasks/ports.ts";
+import { TaskError } from "../../../../src/agent/tasks/errors.ts";
+import type { Driver, TaskRuntimeInfo } from "../../../../src/agent/tasks/interfaces.ts";
 import { realClock } from "../../../../src/lib/platform/index.ts";
 import type { TaskStatus } from "../../../../src/model/index.ts";
 import { until } from "../../../support/until.ts";
 import { task } from "./servers.ts";
 
-const FACTS: Facts = { containerId: "c", pid: 1, exitCode: 0, ports: [], address: "", hasHealthCheck: false };
+const FACTS: TaskRuntimeInfo = { containerId: "c", pid: 1, exitCode: 0, ports: [], address: "", hasHealthCheck: false };
 const assigned = { secrets: [], configs: [], networks: [] };
 
 describe("a task that cannot be stopped", () => {
-  it("counts as running until it is", async () => {
+  it("stays running until the stop succeeds", async () => {
     const states: TaskStatus["state"][] = [];
     let tries = 0;
     const driver: Partial<Driver> = {
@@ -21,7 +21,7 @@ describe("a task that cannot be stopped", () => {
       ended: (_, signal) => new Promise((_resolve, reject) => signal.addEventListener("abort", () => reject(new Error("given up")), { once: true })),
       stop: async () => {
         tries++;
-        if (tries < 3) throw new TaskFault("cannot stop container: permission denied");
+        if (tries < 3) throw new TaskError("cannot stop container: permission denied");
         return { ...FACTS, exitCode: 143 };
       },
     };
@@ -34,11 +34,11 @@ describe("a task that cannot be stopped", () => {
       { clock: realClock, logger: log, driver: driver as Driver, registrations, onStatus, isInherited: false },
     );
     const running = controller.run();
-    await until("it runs", () => states.includes("running"));
+    await until("the task is running", () => states.includes("running"));
     controller.update({ task: { ...one, desiredState: "shutdown" }, assigned });
-    await until("it has stopped", () => controller.status.state === "shutdown");
+    await until("the task has stopped", () => controller.status.state === "shutdown");
     assert.deepEqual([tries, states.slice(-2)], [3, ["running", "shutdown"]]);
-    controller.letGo();
+    controller.detach();
     await running;
   });
 });

@@ -8,33 +8,33 @@ import { removeFolder, scratchFolder } from "../../../support/processes.ts";
 import { SkippingClock } from "../../../support/skipping-clock.ts";
 import { MockEngine } from "./mock-engine.ts";
 import { TestNode } from "./node.ts";
-import { Servers, task } from "./servers.ts";
+import { FakeServers, task } from "./servers.ts";
 
 describe("a node with an unusable engine", { timeout: 120_000 }, () => {
-  let folder = "";
-  let servers: Servers;
+  let directory = "";
+  let servers: FakeServers;
   let clock: SkippingClock;
   beforeEach(() => {
-    folder = scratchFolder("outage");
-    servers = new Servers();
+    directory = scratchFolder("outage");
+    servers = new FakeServers();
     clock = new SkippingClock();
   });
-  afterEach(() => removeFolder(folder));
+  afterEach(() => removeFolder(directory));
 
   const descriptions = (): readonly NodeDescription[] => servers.reports.flatMap(({ description }) => description ?? []);
   const reason = (): string | undefined => descriptions().at(-1)?.MissingCapabilities?.containers?.reason;
-  const statusOf = ({ id }: TaskRow): TaskRow["status"] | undefined => servers.tasks.get(id)?.status;
+  const getStatus = ({ id }: TaskRow): TaskRow["status"] | undefined => servers.tasks.get(id)?.status;
 
   async function runContainer(): Promise<TaskRow> {
     const container = task({ Image: "a" });
     servers.assign(container);
-    await clock.skipUntil("the container runs", () => statusOf(container)?.state === "running");
+    await clock.skipUntil("the container runs", () => getStatus(container)?.state === "running");
     return container;
   }
 
   const failures: readonly (readonly [string, (engine: MockEngine) => string | undefined, RegExp])[] = [
     ["is disabled", () => undefined, /configured without a container engine/],
-    ["is missing", () => `unix://${folder}/absent.sock`, /no Docker Engine at .*absent\.sock \(ENOENT\)/],
+    ["is missing", () => `unix://${directory}/absent.sock`, /no Docker Engine at .*absent\.sock \(ENOENT\)/],
     ["has left a stale socket", () => `unix://${createFile("stale.sock")}`, /Cannot connect to .*stale\.sock/],
     ["has an unsupported scheme", () => "ssh://user@host.invalid", /Invalid Docker host "ssh:/],
     ["has a malformed address", () => "tcp://[", /Invalid Docker host "tcp:/],
@@ -42,13 +42,13 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
     ["hangs", (engine) => Object.assign(engine, { isHung: true }).url, /engine\.sock is not responding/],
   ];
   function createFile(name: string): string {
-    writeFileSync(join(folder, name), "");
-    return join(folder, name);
+    writeFileSync(join(directory, name), "");
+    return join(directory, name);
   }
   for (const [title, breakEngine, expected] of failures) {
     it(`reports the reason, runs processes and stops if the engine ${title}`, async () => {
-      await using engine = await MockEngine.start(folder);
-      await using node = new TestNode(servers, { engine: breakEngine(engine), folder, clock, processes: true });
+      await using engine = await MockEngine.start(directory);
+      await using node = new TestNode(servers, { engine: breakEngine(engine), folder: directory, clock, processes: true });
       await clock.skipUntil("the reason is reported", () => expected.test(reason() ?? ""));
       // The second task shows that the node keeps following its assignments.
       for (let count = 0; count < 2; count++) {
@@ -62,16 +62,16 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
   }
 
   it("runs containers once the engine appears", async () => {
-    await using _node = new TestNode(servers, { engine: `unix://${folder}/engine.sock`, folder, clock });
+    await using _node = new TestNode(servers, { engine: `unix://${directory}/engine.sock`, folder: directory, clock });
     await clock.skipUntil("the outage is reported", () => reason() !== undefined);
-    await using _engine = await MockEngine.start(folder);
+    await using _engine = await MockEngine.start(directory);
     await clock.skipUntil("the recovery is reported", () => reason() === undefined);
     await runContainer();
   });
 
   it("keeps containers registered through a short outage", async () => {
-    await using engine = await MockEngine.start(folder);
-    await using node = new TestNode(servers, { engine: engine.url, folder, clock });
+    await using engine = await MockEngine.start(directory);
+    await using node = new TestNode(servers, { engine: engine.url, folder: directory, clock });
     const container = await runContainer();
     node.onDeregister = () => assert.fail("the task was deregistered");
     await engine.close();
@@ -80,42 +80,42 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
     await clock.skipUntil("the recovery is reported", () => reason() === undefined);
     await clock.skip(ENGINE_LOST_MS);
     assert.ok(descriptions().every(({ EngineOutage }) => EngineOutage !== "lost"));
-    assert.deepEqual([statusOf(container)?.state, statusOf(container)?.error, node.registered.size], ["running", "", 1]);
+    assert.deepEqual([getStatus(container)?.state, getStatus(container)?.error, node.registered.size], ["running", "", 1]);
   });
 
   it("withdraws the containers of a hung engine, and restores only those that survived", async () => {
-    await using engine = await MockEngine.start(folder);
-    await using node = new TestNode(servers, { engine: engine.url, folder, clock });
+    await using engine = await MockEngine.start(directory);
+    await using node = new TestNode(servers, { engine: engine.url, folder: directory, clock });
     const [survivor, victim] = [await runContainer(), await runContainer()];
     engine.isHung = true;
     engine.exit(taskName(victim), 9);
-    await clock.skipUntil("the engine is lost", () => descriptions().at(-1)?.EngineOutage === "lost" && statusOf(victim)?.error !== "");
+    await clock.skipUntil("the engine is lost", () => descriptions().at(-1)?.EngineOutage === "lost" && getStatus(victim)?.error !== "");
     assert.equal(node.registered.size, 0);
-    assert.match(statusOf(victim)?.error ?? "", /^state unknown: .* is not responding/);
+    assert.match(getStatus(victim)?.error ?? "", /^state unknown: .* is not responding/);
 
     engine.isHung = false;
-    await clock.skipUntil("both are inspected", () => statusOf(victim)?.state === "failed" && statusOf(survivor)?.error === "");
-    assert.deepEqual([[...node.registered.keys()], statusOf(survivor)?.state], [[survivor.id], "running"]);
+    await clock.skipUntil("both are inspected", () => getStatus(victim)?.state === "failed" && getStatus(survivor)?.error === "");
+    assert.deepEqual([[...node.registered.keys()], getStatus(survivor)?.state], [[survivor.id], "running"]);
   });
 
   it("confirms the stop of a task only if the task never started", async () => {
-    await using engine = await MockEngine.start(folder);
-    await using _node = new TestNode(servers, { engine: engine.url, folder, clock });
+    await using engine = await MockEngine.start(directory);
+    await using _node = new TestNode(servers, { engine: engine.url, folder: directory, clock });
     const started = await runContainer();
     engine.isHung = true;
     const unstarted = task({ Image: "a" });
     servers.assign(unstarted);
     await servers.reached(unstarted.id, "preparing");
-    for (const { id } of [started, unstarted]) servers.want(id, "shutdown");
-    await clock.skipUntil("the unstarted task has stopped", () => statusOf(unstarted)?.state === "shutdown");
-    assert.equal(statusOf(started)?.state, "running");
+    for (const { id } of [started, unstarted]) servers.setDesiredState(id, "shutdown");
+    await clock.skipUntil("the unstarted task has stopped", () => getStatus(unstarted)?.state === "shutdown");
+    assert.equal(getStatus(started)?.state, "running");
     engine.isHung = false;
-    await clock.skipUntil("the started task has stopped", () => statusOf(started)?.state === "shutdown");
+    await clock.skipUntil("the started task has stopped", () => getStatus(started)?.state === "shutdown");
   });
 
   it("leaves its cluster without the engine, and removes the containers when the engine recovers", async () => {
-    await using engine = await MockEngine.start(folder);
-    await using node = new TestNode(servers, { engine: engine.url, folder, clock });
+    await using engine = await MockEngine.start(directory);
+    await using node = new TestNode(servers, { engine: engine.url, folder: directory, clock });
     await runContainer();
     engine.isHung = true;
     let hasLeft = false;

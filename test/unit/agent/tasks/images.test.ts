@@ -7,27 +7,27 @@ import { SkippingClock } from "../../../support/skipping-clock.ts";
 import { until } from "../../../support/until.ts";
 import { MockEngine } from "./mock-engine.ts";
 import { TestNode } from "./node.ts";
-import { Servers, task } from "./servers.ts";
+import { FakeServers, task } from "./servers.ts";
 
 const DIGEST = `sha256:${"a".repeat(64)}`;
 
 describe("pulling images", { timeout: 120_000 }, () => {
-  let folder = "";
-  let servers: Servers;
+  let directory = "";
+  let servers: FakeServers;
   let clock: SkippingClock;
   let engine: MockEngine;
   let node: TestNode;
   beforeEach(async () => {
-    folder = scratchFolder("images");
-    servers = new Servers();
+    directory = scratchFolder("images");
+    servers = new FakeServers();
     clock = new SkippingClock();
-    engine = await MockEngine.start(folder);
-    node = new TestNode(servers, { engine: engine.url, folder, clock });
+    engine = await MockEngine.start(directory);
+    node = new TestNode(servers, { engine: engine.url, folder: directory, clock });
   });
   afterEach(async () => {
     await node[Symbol.asyncDispose]();
     await engine[Symbol.asyncDispose]();
-    removeFolder(folder);
+    removeFolder(directory);
   });
 
   function assign(Image: string, more: Partial<TaskRow> = {}): string {
@@ -35,7 +35,7 @@ describe("pulling images", { timeout: 120_000 }, () => {
     servers.assign(container);
     return container.id;
   }
-  const statusOf = (id: string): TaskStatus | undefined => servers.tasks.get(id)?.status;
+  const getStatus = (id: string): TaskStatus | undefined => servers.tasks.get(id)?.status;
 
   const cases: readonly (readonly [image: string, isLocal: boolean, pulls: number])[] = [
     ["app", true, 2],
@@ -69,7 +69,7 @@ describe("pulling images", { timeout: 120_000 }, () => {
   it("waits only once for a registry that does not respond", async () => {
     engine.onPull = () => undefined;
     const first = assign("app");
-    await clock.skipUntil("the first task runs", () => statusOf(first)?.state === "running");
+    await clock.skipUntil("the first task runs", () => getStatus(first)?.state === "running");
     const waitedMs: number[] = [];
     clock.onTimer = (ms) => waitedMs.push(ms);
     await servers.reached(assign("app", { specIndex: 2 }), "running");
@@ -95,7 +95,7 @@ describe("pulling images", { timeout: 120_000 }, () => {
     engine.onPull = () => undefined;
     const id = assign("app");
     await until("the pull has begun", () => engine.pulls > 0);
-    servers.want(id, "shutdown");
+    servers.setDesiredState(id, "shutdown");
     await servers.reached(id, "shutdown");
   });
 });

@@ -11,22 +11,25 @@ interface Container {
   exitCode: number;
 }
 
-/** A Docker engine that keeps containers in a table. */
+/** A mock Docker Engine with in-memory containers. */
 export class MockEngine implements AsyncDisposable {
   readonly containers = new Map<string, Container>();
   plugins: readonly JsonObject[] = [];
   networks: readonly JsonObject[] = [];
-  /** Containers that are no tasks, as the engine tells all of each. */
+  /** Inspect responses of standalone containers. */
   others: readonly JsonObject[] = [];
-  /** Method and path of each request, without version and query; containers are `*`. */
+  /**
+   * Method and path of each request, without version and query. Container names are replaced by
+   * `*`.
+   */
   readonly calls: string[] = [];
-  /** It makes and starts no container before so many requests of the kind have come. */
+  /** Holds create and start requests until this many of each kind have arrived. */
   together = 1;
   /** While set, it accepts connections but sends no responses or events. */
   isHung = false;
   /** While set, it rejects every request except a ping, as an authorization plugin would. */
   isForbidden = false;
-  /** Whether it has the image that is asked for. */
+  /** Whether the requested image is present. */
   hasImage = true;
   pulls = 0;
   onPull: (response: ServerResponse) => void = (response) => {
@@ -36,14 +39,14 @@ export class MockEngine implements AsyncDisposable {
   readonly url: string;
   readonly #held = new Map<string, (() => void)[]>();
   readonly #listeners = new Set<ServerResponse>();
-  readonly #server = createServer((request, response) => void this.#take(request, response));
+  readonly #server = createServer((request, response) => void this.#handle(request, response));
 
   private constructor(path: string) {
     this.url = `unix://${path}`;
   }
 
-  static async start(folder: string): Promise<MockEngine> {
-    const path = join(folder, "engine.sock");
+  static async start(directory: string): Promise<MockEngine> {
+    const path = join(directory, "engine.sock");
     const engine = new MockEngine(path);
     await engine.listen();
     return engine;
@@ -64,7 +67,7 @@ export class MockEngine implements AsyncDisposable {
     await closed;
   }
 
-  /** Ends a container as if its process had. */
+  /** Simulates the exit of a container's process. */
   exit(name: string, exitCode: number): void {
     const container = this.containers.get(name);
     if (container?.state !== "running") return;
@@ -75,15 +78,15 @@ export class MockEngine implements AsyncDisposable {
       Actor: { ID: name, Attributes: { ...container.labels, exitCode: String(exitCode) } },
       timeNano: this.calls.length,
     };
-    this.tell(event);
+    this.emit(event);
   }
 
-  tell(event: JsonObject): void {
+  emit(event: JsonObject): void {
     if (this.isHung) return;
     for (const listener of this.#listeners) listener.write(`${JSON.stringify(event)}\n`);
   }
 
-  async #take(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const url = new URL((request.url ?? "").replace(/^\/v[\d.]+/, ""), "http://engine");
     const chunks: Buffer[] = [];
     for await (const chunk of request as AsyncIterable<Buffer>) chunks.push(chunk);
@@ -99,10 +102,10 @@ export class MockEngine implements AsyncDisposable {
       return;
     }
     const [action = ""] = /create$|start$/.exec(url.pathname) ?? [];
-    if (action !== "") await this.#gathered(action);
+    if (action !== "") await this.#waitForBatch(action);
     const body = chunks.length === 0 ? {} : parseJson(Buffer.concat(chunks).toString());
-    const [status, answer] = this.#answer(request.method ?? "", url, isJsonObject(body) ? body : {});
-    response.writeHead(status, { "Api-Version": "1.41" }).end(answer === undefined ? undefined : JSON.stringify(answer));
+    const [status, result] = this.#respond(request.method ?? "", url, isJsonObject(body) ? body : {});
+    response.writeHead(status, { "Api-Version": "1.41" }).end(result === undefined ? undefined : JSON.stringify(result));
   }
 
   #list(filters: string | null): readonly JsonObject[] {
@@ -113,7 +116,7 @@ export class MockEngine implements AsyncDisposable {
     return found.map(([name, { labels, state }]) => ({ Id: name, ImageID: name, Names: [`/${name}`], Labels: labels, State: state }));
   }
 
-  #gathered(action: string): Promise<void> {
+  #waitForBatch(action: string): Promise<void> {
     const held = this.#held.get(action) ?? [];
     this.#held.set(action, held);
     return new Promise((resolve) => {
@@ -122,20 +125,20 @@ export class MockEngine implements AsyncDisposable {
     });
   }
 
-  #answer(method: string, { pathname, searchParams }: URL, body: JsonObject): readonly [status: number, body?: unknown] {
-    const [, kind, given = "", action = ""] = pathname.split("/");
-    if (kind === "networks") return [200, given === "" ? this.networks : this.networks.find(({ Name }) => Name === given)];
+  #respond(method: string, { pathname, searchParams }: URL, body: JsonObject): readonly [status: number, body?: unknown] {
+    const [, kind, target = "", action = ""] = pathname.split("/");
+    if (kind === "networks") return [200, target === "" ? this.networks : this.networks.find(({ Name }) => Name === target)];
     if (kind === "plugins") return [200, this.plugins];
-    const committed = kind === "images" ? this.containers.get(given) : undefined;
+    const committed = kind === "images" ? this.containers.get(target) : undefined;
     if (committed?.inheritsLabels === true) return [200, { Config: { Labels: committed.labels } }];
     if (kind === "images") return [this.hasImage ? 200 : 404, {}];
     if (kind !== "containers") return [200, {}];
-    const name = searchParams.get("name") ?? given;
-    this.calls.push(`${method} ${given === "create" || given === "json" ? given : `* ${action}`.trim()}`);
-    if (given === "json") return [200, [...this.#list(searchParams.get("filters")), ...this.others]];
-    const other = this.others.find(({ Id }) => Id === given);
+    const name = searchParams.get("name") ?? target;
+    this.calls.push(`${method} ${target === "create" || target === "json" ? target : `* ${action}`.trim()}`);
+    if (target === "json") return [200, [...this.#list(searchParams.get("filters")), ...this.others]];
+    const other = this.others.find(({ Id }) => Id === target);
     if (other !== undefined) return [200, other];
-    if (given === "create") {
+    if (target === "create") {
       if (!this.hasImage) return [404, { message: `No such image: ${String(body["Image"])}` }];
       if (this.containers.has(name)) return [409, { message: "the name is in use" }];
       this.containers.set(name, { labels: isJsonObject(body["Labels"]) ? body["Labels"] : {}, state: "created", exitCode: 0 });

@@ -1,24 +1,24 @@
 import { type Runner, type RunnerOptions, startRunner, type TaskInstance } from "../../../../src/agent/tasks/index.ts";
 import { type Clock, realPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import { NODE, type Servers } from "./servers.ts";
+import { NODE, type FakeServers } from "./servers.ts";
 
-/** A runner on this machine, with what it has registered. */
+/** A task runner on the local host that records its registrations. */
 export class TestNode implements AsyncDisposable {
   readonly scope = new Scope((name, error) => {
     this.faults.push(`${name}: ${String(error)}`);
   });
   readonly faults: string[] = [];
   readonly registered = new Map<string, TaskInstance>();
-  /** Tasks that were taken out of the traffic of published ports. */
+  /** IDs of the tasks that were removed from ingress load balancing. */
   readonly retired: string[] = [];
-  /** What the catalog is doing before it takes a task out. */
+  /** Hook that runs before a task is deregistered. */
   onDeregister: () => Promise<void> = async () => undefined;
   readonly log: string[] = [];
   readonly runner: Runner;
 
   constructor(
-    port: Servers,
+    port: FakeServers,
     options: Pick<RunnerOptions, "engine" | "folder" | "sharedNetworks" | "spareSandboxes"> & {
       readonly processes?: boolean;
       readonly clock?: Clock;

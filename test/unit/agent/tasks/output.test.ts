@@ -3,8 +3,8 @@ import { spawn, spawnSync } from "node:child_process";
 import { appendFileSync, closeSync, mkdirSync, openSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, beforeEach, describe, it } from "node:test";
-import { Output } from "../../../../src/agent/tasks/process/output.ts";
-import { StreamFile, type Written } from "../../../../src/agent/tasks/process/stream-file.ts";
+import { ProcessOutput } from "../../../../src/agent/tasks/process/output.ts";
+import { StreamFile, type StreamContent } from "../../../../src/agent/tasks/process/stream-file.ts";
 import { RealGrowingFiles } from "../../../../src/lib/platform/growing-files.ts";
 import { FALLOC_FL_COLLAPSE_RANGE } from "../../../../src/lib/platform/linux.ts";
 import { systemCalls } from "../../../../src/lib/platform/system-calls.ts";
@@ -15,16 +15,16 @@ import { removeFolder, scratchFolder } from "../../../support/processes.ts";
 const MB = 1024 * 1024;
 const LINE_END = 10;
 
-describe("the file that a process writes to", () => {
-  const folder = scratchFolder("output");
-  after(() => removeFolder(folder));
-  /** All that is ever written: numbered lines. So a place in the output is one in here. */
+describe("process log files", () => {
+  const directory = scratchFolder("output");
+  after(() => removeFolder(directory));
+  /** The complete output as numbered lines, so offsets in the log match offsets in this buffer. */
   const all = spawnSync("seq", ["4000000"], { maxBuffer: 64 * MB }).stdout;
   let path = "";
   let count = 0;
   let canCollapse = false;
   beforeEach(async () => {
-    path = join(folder, `${++count}`);
+    path = join(directory, `${++count}`);
     writeFileSync(path, Buffer.alloc(MB));
     const file = openSync(path, "r+");
     canCollapse = (await (await systemCalls())?.fallocate(file, FALLOC_FL_COLLAPSE_RANGE, 0, MB / 2)) === 0;
@@ -32,13 +32,13 @@ describe("the file that a process writes to", () => {
     writeFileSync(path, "");
   });
 
-  const isKept = ({ from, bytes }: Written): void => {
+  const assertMatchesOutput = ({ from, bytes }: StreamContent): void => {
     assert(bytes.equals(all.subarray(from, from + bytes.length)), `${bytes.length} bytes from ${from} on`);
-    assert(from === 0 || all[from - 1] === LINE_END, "it begins with a whole line");
+    assert(from === 0 || all[from - 1] === LINE_END, "starts at a line boundary");
   };
 
-  it("loses nothing of a program that writes without a pause", async (t) => {
-    if (!canCollapse) return cannotRun(t, "a file system that takes away the beginning of a file, and the package koffi");
+  it("loses no output from a program that writes continuously", async (t) => {
+    if (!canCollapse) return cannotRun(t, "a file system with FALLOC_FL_COLLAPSE_RANGE, and the package koffi");
     const file = new StreamFile({ clock: new HandClock(), files: new RealGrowingFiles() }, path);
     const output = openSync(path, "a");
     writeFileSync(`${path}.all`, all);
@@ -47,9 +47,9 @@ describe("the file that a process writes to", () => {
     const begins = new Set<number>();
     for (let isOver = false; !isOver; ) {
       isOver = program.exitCode !== null;
-      await file.note();
+      await file.recordTimestamp();
       const written = await file.read();
-      isKept(written);
+      assertMatchesOutput(written);
       begins.add(written.from);
     }
     assert(begins.size > 3, `cut ${begins.size} times`);
@@ -58,20 +58,20 @@ describe("the file that a process writes to", () => {
     assert(bytes.length >= 4 * MB && statSync(`${path}.1`).size <= 4 * MB);
   });
 
-  for (const way of ["its beginning is taken away", "it has to be emptied"]) {
-    it(`is read on from the same place, with the right times, when ${way}`, async (t) => {
+  for (const way of ["the file is collapsed", "the file is truncated"]) {
+    it(`preserves offsets and timestamps across a rotation in which ${way}`, async (t) => {
       let written = 0;
       const write = (bytes: number): void => {
         appendFileSync(path, all.subarray(written, written + bytes));
         written += bytes;
       };
-      if (way === "its beginning is taken away" && !canCollapse) return cannotRun(t, "a file system that takes away the beginning of a file");
+      if (way === "the file is collapsed" && !canCollapse) return cannotRun(t, "a file system with FALLOC_FL_COLLAPSE_RANGE");
       // The program writes while the file is copied.
       const fallocate = async (): Promise<number> => {
         write(100_001);
         return -1;
       };
-      const files = way === "it has to be emptied" ? new RealGrowingFiles(async () => ({ fallocate })) : new RealGrowingFiles();
+      const files = way === "the file is truncated" ? new RealGrowingFiles(async () => ({ fallocate })) : new RealGrowingFiles();
       const clock = new HandClock();
       const file = new StreamFile({ clock, files }, path);
       const times: { readonly from: number; readonly at: number }[] = [];
@@ -79,33 +79,34 @@ describe("the file that a process writes to", () => {
         clock.turn(at);
         times.push({ from: written, at });
         write(bytes);
-        await file.note();
+        await file.recordTimestamp();
       };
 
       await writeAt(1, 3 * MB + 5);
-      const place = all.lastIndexOf(LINE_END, written - 1) + 1;
-      await writeAt(2, 2 * MB); // cut, and soon longer than at the last look
+      const offset = all.lastIndexOf(LINE_END, written - 1) + 1;
+      await writeAt(2, 2 * MB); // Rotates, and the file soon exceeds its previously seen size.
       await writeAt(3, 3 * MB + 500_000);
-      const next = await file.read(place);
-      isKept(next);
-      assert.deepEqual([next.from, next.from + next.bytes.length], [place, written]);
+      const next = await file.read(offset);
+      assertMatchesOutput(next);
+      assert.deepEqual([next.from, next.from + next.bytes.length], [offset, written]);
 
-      await writeAt(4, MB); // cut again
+      await writeAt(4, MB); // Rotates again.
       await writeAt(5, 10);
-      const kept = await file.read();
-      isKept(kept);
-      assert.equal(kept.from + kept.bytes.length, written);
-      assert(kept.from > 0 && kept.bytes.length >= 4 * MB, `${kept.bytes.length} bytes from ${kept.from} on`);
-      const timeOf = (notes: readonly { readonly from: number; readonly at: number }[], at: number): number | undefined =>
+      const retained = await file.read();
+      assertMatchesOutput(retained);
+      assert.equal(retained.from + retained.bytes.length, written);
+      assert(retained.from > 0 && retained.bytes.length >= 4 * MB, `${retained.bytes.length} bytes from ${retained.from} on`);
+      const timestampAt = (notes: readonly { readonly from: number; readonly at: number }[], at: number): number | undefined =>
         notes.findLast(({ from }) => from <= at)?.at;
-      for (let at = kept.from; at < written; at += 9_999) assert.equal(timeOf(kept.notes, at), timeOf(times, at), `time of what is at ${at}`);
+      for (let at = retained.from; at < written; at += 9_999) assert.equal(timestampAt(retained.notes, at), timestampAt(times, at), `timestamp at offset ${at}`);
 
-      const late = await file.read(place); // who comes too late goes on with what is kept
-      assert.equal(late.from, kept.from);
+      // A reader that fell behind resumes at the first retained line.
+      const late = await file.read(offset);
+      assert.equal(late.from, retained.from);
     });
   }
 
-  it("is read as an earlier release has left it", async () => {
+  it("reads log files written by an earlier release", async () => {
     writeFileSync(`${path}.1`, "one\ntw");
     writeFileSync(`${path}.1.times`, "0 10\n4 20\n");
     writeFileSync(path, "o\nthree\n");
@@ -125,7 +126,7 @@ describe("the file that a process writes to", () => {
   });
 
   it("keeps the order of each stream when the clock was set back", async () => {
-    const own = join(folder, "clock");
+    const own = join(directory, "clock");
     mkdirSync(own);
     const written = [
       ["output", "one", 100],
@@ -143,10 +144,10 @@ describe("the file that a process writes to", () => {
       writeFileSync(join(own, file), texts[file]);
       writeFileSync(join(own, `${file}.times`), times[file]);
     }
-    const output = new Output({ clock: new HandClock(), files: new RealGrowingFiles(), folder: own });
-    const wish = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
+    const output = new ProcessOutput({ clock: new HandClock(), files: new RealGrowingFiles(), folder: own });
+    const options = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
     const lines: string[] = [];
-    for await (const some of output.lines(wish, { isOver: async () => true, signal: new AbortController().signal }))
+    for await (const some of output.lines(options, { isOver: async () => true, signal: new AbortController().signal }))
       lines.push(...some.map(({ text }) => text.toString()));
     assert.deepEqual(lines, ["one", "two", "first", "second"]);
   });

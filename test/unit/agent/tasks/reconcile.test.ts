@@ -3,22 +3,22 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { RECONCILE_INTERVAL_MS } from "../../../../src/agent/tasks/limits.ts";
-import { taskLabels } from "../../../../src/agent/tasks/names.ts";
+import { taskLabels } from "../../../../src/agent/tasks/labels.ts";
 import { type TaskRow, taskName } from "../../../../src/model/index.ts";
 import { removeFolder, scratchFolder } from "../../../support/processes.ts";
 import { SkippingClock } from "../../../support/skipping-clock.ts";
 import { until } from "../../../support/until.ts";
 import { MockEngine } from "./mock-engine.ts";
 import { TestNode } from "./node.ts";
-import { Servers, task } from "./servers.ts";
+import { FakeServers, task } from "./servers.ts";
 
 describe("reconciliation of containers", { timeout: 120_000 }, () => {
   let folder = "";
-  let servers: Servers;
+  let servers: FakeServers;
   let engine: MockEngine;
   beforeEach(async () => {
     folder = scratchFolder("reconcile");
-    servers = new Servers();
+    servers = new FakeServers();
     engine = await MockEngine.start(folder);
   });
   afterEach(async () => {
@@ -26,7 +26,7 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
     removeFolder(folder);
   });
 
-  async function run(on: Servers, more: Partial<TaskRow> = {}): Promise<TaskRow> {
+  async function run(on: FakeServers, more: Partial<TaskRow> = {}): Promise<TaskRow> {
     const container = task({ Image: "a" }, more);
     on.assign(container);
     await on.reached(container.id, "running");
@@ -71,14 +71,14 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
 
   it("removes the containers of the agent's former node, but not those of another agent", async () => {
     const [formerId = "", otherId = "", newId = ""] = [1, 2, 3].map(() => randomBytes(13).toString("hex").slice(1));
-    const otherServers = new Servers();
+    const otherServers = new FakeServers();
     await using other = new TestNode(otherServers, { engine: engine.url, folder: join(folder, "other"), nodeId: otherId });
     const foreign = await run(otherServers, { nodeId: otherId });
     {
       await using _former = new TestNode(servers, { engine: engine.url, folder: join(folder, "own"), nodeId: formerId });
       await run(servers, { nodeId: formerId });
     }
-    const newServers = new Servers();
+    const newServers = new FakeServers();
     await using node = new TestNode(newServers, { engine: engine.url, folder: join(folder, "own"), nodeId: newId });
     const current = await run(newServers, { nodeId: newId });
     assert.deepEqual([...engine.containers.keys()], [taskName(foreign), taskName(current)]);

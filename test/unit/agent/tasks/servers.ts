@@ -1,14 +1,14 @@
-import type { RunnerPort } from "../../../../src/agent/tasks/index.ts";
+import type { RunnerClient } from "../../../../src/agent/tasks/index.ts";
 import type { Assignments, NodeReport, Read, TaskRow, TaskState, TaskStatus } from "../../../../src/model/index.ts";
 import { until } from "../../../support/until.ts";
 
 export const NODE = "node00000000000000000test1";
 
-/** Servers that give one node its tasks and remember what it says of them. */
-export class Servers implements RunnerPort {
+/** Fake servers that assign tasks to one node and record its reports. */
+export class FakeServers implements RunnerClient {
   readonly tasks = new Map<string, TaskRow>();
   readonly reports: NodeReport[] = [];
-  /** Each task's states as they were told. */
+  /** The reported states of each task, in order. */
   readonly states = new Map<string, TaskState[]>();
   assigned: Pick<Assignments, "secrets" | "configs" | "networks"> = { secrets: [], configs: [], networks: [] };
   away = false;
@@ -31,7 +31,7 @@ export class Servers implements RunnerPort {
   }
 
   async report(report: NodeReport): Promise<{ readonly known: boolean }> {
-    if (this.away) throw new Error("nobody there");
+    if (this.away) throw new Error("servers are unavailable");
     this.reports.push(report);
     for (const { taskId, status } of report.statuses) {
       const task = this.tasks.get(taskId);
@@ -46,7 +46,7 @@ export class Servers implements RunnerPort {
     this.#change();
   }
 
-  want(id: string, desiredState: TaskState): void {
+  setDesiredState(id: string, desiredState: TaskState): void {
     const task = this.tasks.get(id);
     if (task === undefined) throw new Error(`no task ${id}`);
     this.assign({ ...task, desiredState });
@@ -57,7 +57,9 @@ export class Servers implements RunnerPort {
     this.#change();
   }
 
-  /** Resolves when the task has been told to be in that state; fails at once when it has ended in another one. */
+  /**
+   * Resolves when the task reports the given state. Fails immediately if it ends in another state.
+   */
   async reached(id: string, state: TaskState): Promise<TaskStatus> {
     let last: TaskStatus | undefined;
     const found = await until(
@@ -73,7 +75,7 @@ export class Servers implements RunnerPort {
     return found;
   }
 
-  /** Resolves with the last status of a task that has ended, however it did. */
+  /** Resolves with a task's terminal status. */
   ended(id: string): Promise<TaskStatus> {
     return until(`task ${id} has ended`, () => {
       const status = this.tasks.get(id)?.status;
@@ -81,7 +83,7 @@ export class Servers implements RunnerPort {
     });
   }
 
-  /** Wakes who waits for news. */
+  /** Wakes pending long polls. */
   #change(): void {
     this.#index++;
     for (const wake of this.#waiting) wake();
@@ -91,15 +93,15 @@ export class Servers implements RunnerPort {
 
 const FINAL: readonly TaskState[] = ["complete", "shutdown", "failed", "rejected"];
 
-let made = 0;
+let taskCount = 0;
 
-/** A task as the scheduler leaves it. */
+/** Builds a task in the `assigned` state. */
 export function task(spec: TaskRow["spec"]["ContainerSpec"], more: Partial<TaskRow> = {}): TaskRow {
-  made++;
+  taskCount++;
   return {
-    id: `task${String(made).padStart(4, "0")}${process.pid}`.padEnd(25, "0"),
-    createIndex: made,
-    modifyIndex: made,
+    id: `task${String(taskCount).padStart(4, "0")}${process.pid}`.padEnd(25, "0"),
+    createIndex: taskCount,
+    modifyIndex: taskCount,
     createdAt: 0,
     updatedAt: 0,
     serviceId: "service",

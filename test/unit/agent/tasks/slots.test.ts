@@ -6,15 +6,15 @@ import type { TaskRow } from "../../../../src/model/index.ts";
 import { removeFolder, scratchFolder } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { TestNode } from "./node.ts";
-import { Servers, task } from "./servers.ts";
+import { FakeServers, task } from "./servers.ts";
 
-const SUCCESSIONS: Readonly<Record<string, (servers: Servers, old: TaskRow, next: TaskRow) => void>> = {
+const SUCCESSIONS: Readonly<Record<string, (servers: FakeServers, old: TaskRow, next: TaskRow) => void>> = {
   "a restore has erased": (servers, old, next) => {
     servers.forget(old.id);
     servers.assign(next);
   },
   "belongs to a removed service of the same name": (servers, old, next) => {
-    servers.want(old.id, "remove");
+    servers.setDesiredState(old.id, "remove");
     servers.assign({ ...next, serviceId: "recreated" });
   },
 };
@@ -28,7 +28,7 @@ describe("the runner", () => {
       const log = join(directory, `log${number}`);
       const readLog = (): string[] => (existsSync(log) ? readFileSync(log, "utf8").trim().split("\n") : []);
       const script = (line: string): TaskRow => task({ Image: "process", Args: ["sh", "-c", line], Env: [`LOG=${log}`] });
-      const servers = new Servers();
+      const servers = new FakeServers();
       await using node = new TestNode(servers, { engine: undefined, folder: join(directory, String(number)), processes: true });
       try {
         const old = script('trap \'trap "" TERM; sleep 0.5; echo end >>"$LOG"; exit\' TERM; echo old >>"$LOG"; sleep 1000 & wait');

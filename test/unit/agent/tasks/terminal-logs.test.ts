@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { it } from "node:test";
 import { containerLogs } from "../../../../src/agent/tasks/docker/logs.ts";
-import { type Engine, EngineFault } from "../../../../src/lib/docker-client/index.ts";
+import { type Engine, DockerApiError } from "../../../../src/lib/docker-client/index.ts";
 import type { LogLine } from "../../../../src/model/index.ts";
 
 const wish = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
@@ -19,7 +19,7 @@ it("splits an endless line from a terminal, and keeps its text and timestamp", a
 
 it("returns no lines for a missing container or a write-only log driver, and reports any other error", async () => {
   const readFirst = (status: number): Promise<IteratorResult<readonly LogLine[]>> => {
-    const engine = { stream: () => Promise.reject(new EngineFault(status, "the reason")) } as unknown as Engine;
+    const engine = { stream: () => Promise.reject(new DockerApiError(status, "the reason")) } as unknown as Engine;
     return containerLogs({ engine, container: "c", hasTerminal: false, wish, signal: new AbortController().signal }).next();
   };
   for (const status of [404, 501]) assert.equal((await readFirst(status)).done, true);

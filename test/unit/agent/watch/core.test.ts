@@ -1,25 +1,25 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Parameters, takeCommon, takePlan, WatchCore, type WatchPlan } from "../../../../src/agent/watch/index.ts";
+import { WatchParameters, parseCommonWatchParams, parseWatchPlan, WatchCore, type WatchPlan } from "../../../../src/agent/watch/index.ts";
 import type { JsonValue } from "../../../../src/lib/util/json.ts";
 
-function planOf(given: Readonly<Record<string, JsonValue>>): WatchPlan {
-  const from = new Parameters(given);
-  return takePlan(from, takeCommon(from));
+function buildPlan(definition: Readonly<Record<string, JsonValue>>): WatchPlan {
+  const from = new WatchParameters(definition);
+  return parseWatchPlan(from, parseCommonWatchParams(from));
 }
 
-function coreOf(
-  given: Readonly<Record<string, JsonValue>>,
+function createCore(
+  definition: Readonly<Record<string, JsonValue>>,
   options: { readonly seen?: { digest: string; event: string }; readonly fireAtStart?: boolean } = {},
 ) {
-  return new WatchCore({ plan: planOf(given), digest: (text) => `<${text}>`, seen: options.seen, fireAtStart: options.fireAtStart ?? false });
+  return new WatchCore({ plan: buildPlan(definition), digest: (text) => `<${text}>`, seen: options.seen, fireAtStart: options.fireAtStart ?? false });
 }
 
 const SERVICES = { type: "services" };
 
 describe("a watch", () => {
-  it("asks at once, hands the first answer over, and asks on from its index", () => {
-    const core = coreOf(SERVICES);
+  it("queries immediately, handles the first result and then blocks on its index", () => {
+    const core = createCore(SERVICES);
 
     assert.deepEqual(core.step({ kind: "begin" }), [{ kind: "ask", index: undefined }]);
     assert.deepEqual(core.step({ kind: "answered", index: "7", value: { web: [] } }), [{ kind: "handle", index: "7", value: { web: [] }, text: '{"web":[]}' }]);
@@ -29,24 +29,24 @@ describe("a watch", () => {
     ]);
   });
 
-  it("does not fire for what was seen before a restart, unless it is told to", () => {
+  it("does not fire for a result handled before a restart unless fireAtStart is set", () => {
     const seen = { digest: '<{"web":[]}>', event: "" };
 
-    assert.deepEqual(coreOf(SERVICES, { seen }).step({ kind: "answered", index: "7", value: { web: [] } }), [{ kind: "ask", index: "7" }]);
-    assert.equal(coreOf(SERVICES, { seen }).step({ kind: "answered", index: "7", value: {} })[0]?.kind, "handle");
-    assert.equal(coreOf(SERVICES, { seen, fireAtStart: true }).step({ kind: "answered", index: "7", value: { web: [] } })[0]?.kind, "handle");
+    assert.deepEqual(createCore(SERVICES, { seen }).step({ kind: "answered", index: "7", value: { web: [] } }), [{ kind: "ask", index: "7" }]);
+    assert.equal(createCore(SERVICES, { seen }).step({ kind: "answered", index: "7", value: {} })[0]?.kind, "handle");
+    assert.equal(createCore(SERVICES, { seen, fireAtStart: true }).step({ kind: "answered", index: "7", value: { web: [] } })[0]?.kind, "handle");
   });
 
   it("does not fire when only the index has moved", () => {
-    const core = coreOf(SERVICES);
+    const core = createCore(SERVICES);
     core.step({ kind: "answered", index: "7", value: {} });
     core.step({ kind: "handled" });
 
     assert.deepEqual(core.step({ kind: "answered", index: "9", value: {} }), [{ kind: "ask", index: "9" }]);
   });
 
-  it("pauses when the index has not moved, so that an agent that does not block is not asked without end", () => {
-    const core = coreOf(SERVICES);
+  it("pauses when the index is unchanged to avoid a busy loop", () => {
+    const core = createCore(SERVICES);
     core.step({ kind: "answered", index: "7", value: {} });
     core.step({ kind: "handled" });
 
@@ -54,16 +54,16 @@ describe("a watch", () => {
     assert.deepEqual(core.step({ kind: "waited" }), [{ kind: "ask", index: "7" }]);
   });
 
-  it("begins anew, and fires for changes alone, when the index went back (a restored store)", () => {
-    const core = coreOf(SERVICES);
+  it("resets the index without firing when it goes backward after a restore", () => {
+    const core = createCore(SERVICES);
     core.step({ kind: "answered", index: "70", value: {} });
     core.step({ kind: "handled" });
 
     assert.deepEqual(core.step({ kind: "answered", index: "7", value: {} }), [{ kind: "ask", index: undefined }]);
   });
 
-  it("waits longer after each failure, three minutes at most, then begins anew without firing for what it knows", () => {
-    const core = coreOf(SERVICES);
+  it("backs off up to three minutes after failures and does not refire for an unchanged result", () => {
+    const core = createCore(SERVICES);
     core.step({ kind: "answered", index: "7", value: {} });
     core.step({ kind: "handled" });
     const waits = Array.from({ length: 7 }, () => core.step({ kind: "failed" })[0]);
@@ -77,57 +77,57 @@ describe("a watch", () => {
     assert.deepEqual(core.step({ kind: "failed" }), [{ kind: "wait", ms: 5_000, failed: true }]);
   });
 
-  it("shows a key as Consul's client does: one entry, or null", () => {
-    const core = coreOf({ type: "key", key: "a/b c" });
+  it("formats a key like Consul's client, as one entry or null", () => {
+    const core = createCore({ type: "key", key: "a/b c" });
     const entry = { LockIndex: 0, Key: "a", Flags: 18446744073709551615n, Value: "MQ==", CreateIndex: 1, ModifyIndex: 2 };
-    const shown = '{"Key":"a","CreateIndex":1,"ModifyIndex":2,"LockIndex":0,"Flags":18446744073709551615,"Value":"MQ==","Session":""}';
+    const expected = '{"Key":"a","CreateIndex":1,"ModifyIndex":2,"LockIndex":0,"Flags":18446744073709551615,"Value":"MQ==","Session":""}';
 
     const [first] = core.step({ kind: "answered", index: "7", value: [entry] });
     core.step({ kind: "handled" });
     const [second] = core.step({ kind: "answered", index: "8", value: null });
 
-    assert.equal(first?.kind === "handle" && first.text, shown);
+    assert.equal(first?.kind === "handle" && first.text, expected);
     assert.equal(second?.kind === "handle" && second.text, "null");
-    assert.equal(planOf({ type: "key", key: "/a/b c" }).question.path, "/v1/kv/a/b%20c");
+    assert.equal(buildPlan({ type: "key", key: "/a/b c" }).question.path, "/v1/kv/a/b%20c");
   });
 
-  it("does not go through a handler twice: what is not handled is not seen", () => {
-    const core = coreOf(SERVICES);
+  it("saves a checkpoint only after a started handler finishes", () => {
+    const core = createCore(SERVICES);
     core.step({ kind: "answered", index: "7", value: {} });
 
-    assert.throws(() => coreOf(SERVICES).step({ kind: "handled" }), /a handler that ended had begun/);
+    assert.throws(() => createCore(SERVICES).step({ kind: "handled" }), /a handler that ended had begun/);
     assert.equal(core.step({ kind: "handled" })[0]?.kind, "remember");
   });
 });
 
-describe("a watch of events", () => {
+describe("an event watch", () => {
   const event = (id: string): JsonValue => ({ ID: id, Name: "deploy", Payload: null, NodeFilter: "", ServiceFilter: "", TagFilter: "", Version: 1, LTime: 2 });
-  const idsOf = (effect: unknown): string[] => [...JSON.stringify(effect).matchAll(/"ID":"(\w+)"/g)].map(([, id = ""]) => id);
+  const getEventIds = (effect: unknown): string[] => [...JSON.stringify(effect).matchAll(/"ID":"(\w+)"/g)].map(([, id = ""]) => id);
 
-  it("gives only those that came since, and does not fire without any", () => {
-    const core = coreOf({ type: "event" });
+  it("delivers only new events and does not fire without any", () => {
+    const core = createCore({ type: "event" });
 
     assert.deepEqual(core.step({ kind: "answered", index: "1", value: [] }), [{ kind: "ask", index: "1" }]);
     const [first] = core.step({ kind: "answered", index: "20", value: [event("a"), event("b")] });
     core.step({ kind: "handled" });
     const [second] = core.step({ kind: "answered", index: "3", value: [event("a"), event("b"), event("c")] });
 
-    assert.deepEqual(idsOf(first), ["a", "b"]);
-    assert.deepEqual(idsOf(second), ["c"]);
+    assert.deepEqual(getEventIds(first), ["a", "b"]);
+    assert.deepEqual(getEventIds(second), ["c"]);
   });
 
-  it("does not give them again after a failure or a restart, and all when the last one is not kept any more", () => {
+  it("does not redeliver events after a failure or restart, and delivers all if the last one is gone", () => {
     const seen = { digest: "", event: "b" };
-    const core = coreOf({ type: "event" }, { seen });
+    const core = createCore({ type: "event" }, { seen });
 
     assert.deepEqual(core.step({ kind: "answered", index: "9", value: [event("a"), event("b")] }), [{ kind: "ask", index: "9" }]);
     core.step({ kind: "failed" });
     assert.deepEqual(core.step({ kind: "answered", index: "9", value: [event("a"), event("b")] }), [{ kind: "ask", index: "9" }]);
-    assert.deepEqual(idsOf(core.step({ kind: "answered", index: "8", value: [event("x"), event("y")] })[0]), ["x", "y"]);
+    assert.deepEqual(getEventIds(core.step({ kind: "answered", index: "8", value: [event("x"), event("y")] })[0]), ["x", "y"]);
   });
 
-  it("fires at the start without any, where it is told to (as Consul does)", () => {
-    const [first] = coreOf({ type: "event" }, { fireAtStart: true }).step({ kind: "answered", index: "1", value: [] });
+  it("fires at startup with no events when fireAtStart is set, as Consul does", () => {
+    const [first] = createCore({ type: "event" }, { fireAtStart: true }).step({ kind: "answered", index: "1", value: [] });
 
     assert.equal(first?.kind === "handle" && first.text, "[]");
   });

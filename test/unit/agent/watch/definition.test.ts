@@ -6,8 +6,8 @@ import type { JsonObject } from "../../../../src/lib/util/json.ts";
 const key = { type: "key", key: "a" };
 const http = { ...key, handler_type: "http" };
 
-/** Asked of Consul 1.8.7 one by one. */
-const FAULTS: readonly (readonly [definition: JsonObject, message: string])[] = [
+/** Error messages recorded from Consul 1.8.7. */
+const ERRORS: readonly (readonly [definition: JsonObject, message: string])[] = [
   [{ type: "key" }, "Failed to parse watch (map[string]interface {}{}): Must specify a single key to watch"],
   [key, "Must define a watch handler"],
   [{ ...key, handler: "x", args: ["y"] }, "Only one watch handler allowed"],
@@ -39,14 +39,14 @@ const FAULTS: readonly (readonly [definition: JsonObject, message: string])[] = 
   [{ type: "connect_roots", args: ["true"] }, "Watch type connect_roots is not allowed in agent config"],
 ];
 
-describe("watches of a configuration", () => {
-  for (const [definition, message] of FAULTS) {
-    it(`refuses ${JSON.stringify(definition)}`, () => {
-      assert.throws(() => decodeWatches([definition]), { name: "WatchFault", code: "config", message });
+describe("watch definitions", () => {
+  for (const [definition, message] of ERRORS) {
+    it(`rejects ${JSON.stringify(definition)}`, () => {
+      assert.throws(() => decodeWatches([definition]), { name: "WatchConfigError", code: "config", message });
     });
   }
 
-  it("refuses what is ours and cannot be meant, and more watches than an agent takes", () => {
+  it("rejects invalid Kvorum-specific fields, empty args and too many watches", () => {
     assert.throws(() => decodeWatches([{ ...key, args: ["true"], handler_timeout: "soon" }]), /Failed to parse handler_timeout/);
     assert.throws(() => decodeWatches([{ ...key, args: ["true"], handler_timeout: "0s" }]), /Failed to parse handler_timeout/);
     assert.throws(() => decodeWatches([{ ...key, args: ["true"], fire_on_start: "yes" }]), /Expecting fire_on_start to be a boolean/);
@@ -54,7 +54,7 @@ describe("watches of a configuration", () => {
     assert.throws(() => decodeWatches(Array.from({ length: 1_025 }, () => ({ ...key, args: ["true"] }))), /maximum is 1024/);
   });
 
-  it("takes an HTTP handler as JSON and as HCL have it, with what Consul takes for granted", () => {
+  it("parses an HTTP handler in JSON and HCL form with Consul's defaults", () => {
     const config = { path: "http://x", header: { A: ["b", "c"] } };
     const [json, hcl] = decodeWatches([
       { ...http, http_handler_config: config },
@@ -69,7 +69,7 @@ describe("watches of a configuration", () => {
     assert.deepEqual(hcl?.handler, { kind: "web", url: "http://x", method: "PUT", headers, timeoutMs: 1_000, skipVerify: true });
   });
 
-  it("knows a definition again however its members are ordered, and tells equal ones apart", () => {
+  it("assigns IDs that ignore key order and distinguish duplicates", () => {
     const [first, second, third] = decodeWatches([
       { ...key, args: ["a"] },
       { args: ["a"], key: "a", type: "key" },
@@ -80,22 +80,22 @@ describe("watches of a configuration", () => {
     assert.equal(decodeWatches([{ args: ["a"], key: "a", type: "key" }])[0]?.id, first?.id);
   });
 
-  it("asks what Consul asks", () => {
-    const asked = (definition: JsonObject): string => {
+  it("builds the same queries as Consul", () => {
+    const formatQuery = (definition: JsonObject): string => {
       const question = decodeWatches([{ ...definition, args: ["true"] }])[0]?.plan.question;
       return `${question?.path} ${JSON.stringify(question?.query)}`;
     };
 
     assert.equal(
-      asked({ type: "service", service: "w", tag: ["a", "b"], passingonly: true, stale: true, datacenter: "dc2" }),
+      formatQuery({ type: "service", service: "w", tag: ["a", "b"], passingonly: true, stale: true, datacenter: "dc2" }),
       '/v1/health/service/w {"stale":true,"passing":"1","tag":["a","b"],"dc":"dc2"}',
     );
-    assert.equal(asked({ type: "checks" }), '/v1/health/state/any {"stale":false}');
-    assert.equal(asked({ type: "checks", state: "critical" }), '/v1/health/state/critical {"stale":false}');
-    assert.equal(asked({ type: "checks", service: "w" }), '/v1/health/checks/w {"stale":false}');
-    assert.equal(asked({ type: "keyprefix", prefix: "a/" }), '/v1/kv/a/ {"stale":false,"recurse":true}');
-    assert.equal(asked({ type: "nodes" }), '/v1/catalog/nodes {"stale":false}');
-    assert.equal(asked({ type: "event", name: "x" }), '/v1/event/list {"name":"x"}');
-    assert.equal(asked({ type: "agent_service", service_id: "w1" }), "/v1/agent/service/w1 {}");
+    assert.equal(formatQuery({ type: "checks" }), '/v1/health/state/any {"stale":false}');
+    assert.equal(formatQuery({ type: "checks", state: "critical" }), '/v1/health/state/critical {"stale":false}');
+    assert.equal(formatQuery({ type: "checks", service: "w" }), '/v1/health/checks/w {"stale":false}');
+    assert.equal(formatQuery({ type: "keyprefix", prefix: "a/" }), '/v1/kv/a/ {"stale":false,"recurse":true}');
+    assert.equal(formatQuery({ type: "nodes" }), '/v1/catalog/nodes {"stale":false}');
+    assert.equal(formatQuery({ type: "event", name: "x" }), '/v1/event/list {"name":"x"}');
+    assert.equal(formatQuery({ type: "agent_service", service_id: "w1" }), "/v1/agent/service/w1 {}");
   });
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { AuditRecord } from "../../../../src/lib/platform/index.ts";
-import { authorizerOf } from "../../../../src/model/acl/index.ts";
+import { createAuthorizer } from "../../../../src/model/acl/index.ts";
 import { until } from "../../../support/until.ts";
 import { ScriptedBackend, TestLog, testOptions } from "./scripted-backend.ts";
 import { get, put, start } from "./started.ts";
@@ -10,7 +10,7 @@ describe("the audit log", () => {
   it("tells who changed what, and whose reading was refused, but no token", async () => {
     const records: AuditRecord[] = [];
     const { platform } = testOptions(new ScriptedBackend({}), {}, new TestLog());
-    const access = { authorizer: async () => authorizerOf([], "deny", { accessorId: "7c5a" }), setToken: async () => undefined };
+    const access = { authorizer: async () => createAuthorizer([], "deny", { accessorId: "7c5a" }), setToken: async () => undefined };
     const options = { access, platform: { ...platform, audit: (record: AuditRecord) => records.push(record) } };
     const { port } = await start({ "KV.Apply": () => true }, { accessControl: true }, {}, options);
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { authorizerOf, parseRules } from "../../../../src/model/acl/index.ts";
+import { createAuthorizer, parseRules } from "../../../../src/model/acl/index.ts";
 import { start } from "./started.ts";
 
 const SCRIPT = { Name: "disk", Args: ["/bin/check-disk"], Interval: "10s" };
@@ -13,7 +13,7 @@ describe("checks that run programs, under access control", () => {
   ] as const) {
     it(`are ${status === 200 ? "taken" : "refused"} from a token with ${rule || "no rule for hosts"}`, async () => {
       const rules = `node_prefix "" { policy = "write" } service_prefix "" { policy = "write" } ${rule}`;
-      const access = { authorizer: async () => authorizerOf([parseRules(rules)], "deny", { accessorId: "7c5a" }), setToken: async () => undefined };
+      const access = { authorizer: async () => createAuthorizer([parseRules(rules)], "deny", { accessorId: "7c5a" }), setToken: async () => undefined };
       const { port } = await start({}, { accessControl: true }, {}, { access });
       const register = (what: string, body: object): Promise<Response> =>
         fetch(`http://127.0.0.1:${port}/v1/agent/${what}/register`, { method: "PUT", body: JSON.stringify(body) });

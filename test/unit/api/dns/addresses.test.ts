@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { nodeAddress, serviceAddress, servicePort } from "../../../../src/api/dns/addresses.ts";
 import { TYPE } from "../../../../src/api/dns/codes.ts";
-import type { DnsPlace } from "../../../../src/api/dns/settings.ts";
+import type { DnsIdentity } from "../../../../src/api/dns/settings.ts";
 import type { CatalogNode, ServiceInstance } from "../../../../src/model/index.ts";
-import { instancesOf } from "./support.ts";
+import { buildInstances } from "./support.ts";
 
-const HERE: DnsPlace = { domain: "consul", altDomain: "", datacenter: "dc1", nodeName: "self", translateWanAddrs: false };
-const TRANSLATING: DnsPlace = { ...HERE, translateWanAddrs: true };
-const [plain] = instancesOf("web", 1);
+const HERE: DnsIdentity = { domain: "consul", altDomain: "", datacenter: "dc1", nodeName: "self", translateWanAddrs: false };
+const TRANSLATING: DnsIdentity = { ...HERE, translateWanAddrs: true };
+const [plain] = buildInstances("web", 1);
 assert(plain !== undefined);
 const NODE: CatalogNode = {
   ...plain.node,
@@ -22,8 +22,8 @@ const SERVICE: ServiceInstance = {
   taggedAddresses: { wan: { address: "198.18.0.2", port: 8080 }, lan_ipv6: { address: "2001:db8::2", port: 81 } },
 };
 
-describe("addresses in answers", () => {
-  const rows: readonly (readonly [type: number, datacenter: string, place: DnsPlace, node: string, service: string, port: number])[] = [
+describe("addresses in DNS responses", () => {
+  const rows: readonly (readonly [type: number, datacenter: string, place: DnsIdentity, node: string, service: string, port: number])[] = [
     [TYPE.A, "dc1", HERE, "10.0.0.1", "10.0.0.2", 80],
     [TYPE.AAAA, "dc1", HERE, "2001:db8::1", "2001:db8::2", 80],
     [TYPE.ANY, "dc1", HERE, "2001:db8::1", "2001:db8::2", 80],
@@ -41,7 +41,7 @@ describe("addresses in answers", () => {
     });
   }
 
-  it("are the usual ones where nothing is tagged, and none where a service has none", () => {
+  it("fall back to the default address when untagged, and are empty for a service without one", () => {
     assert.equal(nodeAddress({ ...NODE, taggedAddresses: undefined }, TYPE.AAAA, "dc2", TRANSLATING), "10.0.0.1");
     assert.equal(serviceAddress({ ...SERVICE, address: "", taggedAddresses: undefined }, TYPE.A, "dc1", HERE), "");
   });

@@ -3,13 +3,13 @@ import { Resolver } from "node:dns/promises";
 import { describe, it } from "node:test";
 import { TestDns } from "./support.ts";
 
-describe("names of single clients", () => {
-  it("come before all others, whole and by type, and are refused to everybody else", async () => {
+describe("client-specific names", () => {
+  it("take precedence, return all addresses of the queried type, and leave unknown names refused", async () => {
     const many = Array.from({ length: 20 }, (_, at) => `10.0.0.${at + 1}`);
     const names: Readonly<Record<string, readonly string[]>> = { web: ["10.0.0.3", "fd00::3"], many, "own.service.consul": ["10.0.0.9"], idle: [] };
-    const asked: string[] = [];
+    const clientIps: string[] = [];
     const find = (name: string, ip: string): readonly string[] | undefined => {
-      asked.push(ip);
+      clientIps.push(ip);
       return names[name];
     };
     await using dns = await TestDns.start({}, { udpAnswerLimit: 100 }, { clientNames: { find } });
@@ -21,6 +21,6 @@ describe("names of single clients", () => {
     assert.deepEqual(await resolver.resolve4("own.service.consul"), ["10.0.0.9"]);
     await assert.rejects(resolver.resolve4("idle"), { code: "ENODATA" });
     await assert.rejects(resolver.resolve4("example.com"), { code: "EREFUSED" });
-    assert.deepEqual([...new Set(asked)], ["127.0.0.1"]);
+    assert.deepEqual([...new Set(clientIps)], ["127.0.0.1"]);
   });
 });

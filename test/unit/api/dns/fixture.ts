@@ -1,4 +1,4 @@
-/** What is in the catalog when the questions of the tables are asked: registrations and prepared queries, in Consul's JSON. */
+/** Catalog registrations and prepared queries for the DNS query tables, in Consul's JSON format. */
 export const REGISTRATIONS: readonly object[] = [
   // nodes
   {
@@ -53,10 +53,10 @@ export const REGISTRATIONS: readonly object[] = [
       TaggedAddresses: { lan: { Address: "10.9.7.1", Port: 16 }, lan_ipv6: { Address: "2001:db8:9::1", Port: 17 }, wan: { Address: "198.18.9.1", Port: 18 } },
     },
   },
-  // one address, the name of whose first node comes after the other's service
+  // two services with one address, whose node order and service order differ
   { Node: "n2", Address: "10.0.1.2", Service: { ID: "abc", Service: "abc", Port: 1, Address: "10.9.8.8" } },
   { Node: "n1", Address: "10.0.1.1", Service: { ID: "xyz", Service: "xyz", Port: 1, Address: "10.9.8.8" } },
-  // too long only by what stands beside the answers
+  // oversized only because of the additional section
   ...[1, 2].map((n) => ({
     Node: "fat",
     Address: "10.0.8.2",

@@ -5,58 +5,58 @@ import { describe, it } from "node:test";
 import dnsPacket from "dns-packet";
 import { TYPE } from "../../../../src/api/dns/codes.ts";
 import { encodeReply } from "../../../../src/api/dns/encode.ts";
-import { innerQuestion } from "../../../../src/api/dns/question.ts";
+import { buildInternalQuestion } from "../../../../src/api/dns/question.ts";
 import { textRecord } from "../../../../src/api/dns/records.ts";
 import { emptyReply } from "../../../../src/api/dns/reply.ts";
 import { numbers } from "../../../support/numbers.ts";
 import { until } from "../../../support/until.ts";
-import { ask, overTcp, overUdp, packetOf } from "./asking.ts";
-import { instancesOf, TestDns } from "./support.ts";
+import { queryDns, exchangeTcp, exchangeUdp, encodeTestQuery } from "./client.ts";
+import { buildInstances, TestDns } from "./support.ts";
 
-const WEB = { web: instancesOf("web", 3) };
+const WEB = { web: buildInstances("web", 3) };
 
-async function answers(dns: TestDns, how = ""): Promise<boolean> {
-  return (await ask({ server: "127.0.0.1", port: dns.port, text: `A web.service.consul${how}` }))?.answer.length === 3;
+async function isServing(dns: TestDns, how = ""): Promise<boolean> {
+  return (await queryDns({ server: "127.0.0.1", port: dns.port, text: `A web.service.consul${how}` }))?.answer.length === 3;
 }
 
 describe("DNS under hostile input", () => {
-  it("answers on after thousands of broken messages, which are counted", async () => {
+  it("keeps serving after thousands of malformed messages and counts them", async () => {
     await using dns = await TestDns.start(WEB);
     const next = numbers(7);
     const socket = dgram.createSocket("udp4");
-    const good = packetOf("SRV web.service.consul edns=1232 subnet=10.0.0.0/8");
+    const good = encodeTestQuery("SRV web.service.consul edns=1232 subnet=10.0.0.0/8");
     for (let round = 0; round < 3_000; round++) {
       const bytes = round % 3 === 0 ? Buffer.from(Array.from({ length: next(80) }, () => next(256))) : Buffer.from(good.subarray(0, 1 + next(good.length)));
       for (let flips = next(4); flips > 0 && bytes.length > 0; flips--) bytes[next(bytes.length)] = next(256);
       await new Promise<void>((resolve) => socket.send(bytes, dns.port, "127.0.0.1", () => resolve()));
-      if (round % 50 === 0) assert.equal(await answers(dns), true);
+      if (round % 50 === 0) assert.equal(await isServing(dns), true);
     }
     socket.close();
-    assert.equal(await answers(dns), true);
-    assert.ok((await dns.counted("malformed")) > 500);
+    assert.equal(await isServing(dns), true);
+    assert.ok((await dns.getCounter("malformed")) > 500);
   });
 
-  it("answers SERVFAIL where an answer cannot be made, and the next question as ever", async () => {
-    const [instance] = instancesOf("bad", 1);
+  it("returns SERVFAIL when building a response fails, and serves the next query", async () => {
+    const [instance] = buildInstances("bad", 1);
     const bad = { ...instance, service: undefined } as never;
     await using dns = await TestDns.start({ ...WEB, bad: [bad] });
     for (const how of ["", " tcp"]) {
-      assert.match((await ask({ server: "127.0.0.1", port: dns.port, text: `SRV bad.service.consul${how}` }))?.head ?? "", /^SERVFAIL/);
-      assert.equal(await answers(dns, how), true);
+      assert.match((await queryDns({ server: "127.0.0.1", port: dns.port, text: `SRV bad.service.consul${how}` }))?.head ?? "", /^SERVFAIL/);
+      assert.equal(await isServing(dns, how), true);
     }
   });
 
-  it("keeps no connection that sends a length and no message, or less than a length, and serves others meanwhile", async () => {
+  it("serves other clients while connections stall on incomplete messages", async () => {
     await using dns = await TestDns.start(WEB);
     const slow = Array.from({ length: 20 }, () => net.connect({ host: "127.0.0.1", port: dns.port }));
     for (const [at, socket] of slow.entries()) socket.on("error", () => {}).write(at % 2 === 0 ? Buffer.from([0xff, 0xff, 1, 2, 3]) : Buffer.from([0]));
-    assert.equal(await answers(dns, " tcp"), true);
+    assert.equal(await isServing(dns, " tcp"), true);
     for (const socket of slow) socket.destroy();
   });
 
-  it("answers a client that has ended its sending side, then ends the connection (RFC 7766 §6.2.4)", async () => {
+  it("responds to a client that half-closes, then closes the connection (RFC 7766 §6.2.4)", async () => {
     await using dns = await TestDns.start(WEB);
-    const question = packetOf("A web.service.consul");
+    const question = encodeTestQuery("A web.service.consul");
     const framed = Buffer.concat([Buffer.from([0, question.length]), question]);
     const socket = net.connect({ host: "127.0.0.1", port: dns.port, allowHalfOpen: true });
     socket.end(Buffer.concat([framed, framed]));
@@ -66,9 +66,9 @@ describe("DNS under hostile input", () => {
     assert.equal(got.length, 2 * (2 + got.readUInt16BE(0)));
   });
 
-  it("takes many questions on one connection, cut anywhere, and answers each", async () => {
+  it("handles pipelined queries split at arbitrary offsets", async () => {
     await using dns = await TestDns.start(WEB);
-    const question = packetOf("A web.service.consul");
+    const question = encodeTestQuery("A web.service.consul");
     const length = Buffer.alloc(2);
     length.writeUInt16BE(question.length);
     const all = Buffer.concat(Array.from({ length: 300 }, () => [length, question]).flat());
@@ -78,43 +78,43 @@ describe("DNS under hostile input", () => {
       got += bytes.length;
     });
     for (let at = 0; at < all.length; at += 97) socket.write(all.subarray(at, at + 97));
-    const one = (await overTcp("127.0.0.1", dns.port, question))?.length ?? 0;
-    await until("all are answered", () => got === 300 * (one + 2));
+    const one = (await exchangeTcp("127.0.0.1", dns.port, question))?.length ?? 0;
+    await until("all responses have arrived", () => got === 300 * (one + 2));
     socket.destroy();
   });
 
-  it("stops reading from a client that takes no answers, and closes none of the others", async () => {
-    await using dns = await TestDns.start({ ...WEB, many: instancesOf("many", 1_500) });
-    const question = packetOf("SRV many.service.consul");
+  it("keeps serving other clients when one does not read its responses", async () => {
+    await using dns = await TestDns.start({ ...WEB, many: buildInstances("many", 1_500) });
+    const question = encodeTestQuery("SRV many.service.consul");
     const length = Buffer.alloc(2);
     length.writeUInt16BE(question.length);
     const greedy = net.connect({ host: "127.0.0.1", port: dns.port });
     greedy.on("error", () => {}).pause();
     for (let count = 0; count < 200; count++) greedy.write(Buffer.concat([length, question]));
-    assert.equal(await answers(dns, " tcp"), true);
+    assert.equal(await isServing(dns, " tcp"), true);
     greedy.destroy();
   });
 
-  it("cuts an answer over TCP at 64 KiB, with a fair sample and the TC bit, and over UDP at what the client takes", async () => {
-    await using dns = await TestDns.start({ many: instancesOf("many", 5_000) });
+  it("truncates to a random sample at 64 KiB over TCP with the TC bit, and at the client's buffer size over UDP", async () => {
+    await using dns = await TestDns.start({ many: buildInstances("many", 5_000) });
     const first = new Set<string>();
     for (let round = 0; round < 3; round++) {
-      const bytes = await overTcp("127.0.0.1", dns.port, packetOf("SRV many.service.consul edns=1232 subnet=2001:db8::/128"));
+      const bytes = await exchangeTcp("127.0.0.1", dns.port, encodeTestQuery("SRV many.service.consul edns=1232 subnet=2001:db8::/128"));
       assert.ok(bytes !== undefined && bytes.length > 64_000 && bytes.length <= 65_535, `${bytes?.length} bytes`);
-      const heard = await ask({ server: "127.0.0.1", port: dns.port, text: "SRV many.service.consul tcp" });
-      assert.equal(heard?.head, "NOERROR qr aa tc rd");
-      assert.equal(heard?.answer.length, heard?.additional.length);
-      first.add(heard?.answer.join() ?? "");
+      const response = await queryDns({ server: "127.0.0.1", port: dns.port, text: "SRV many.service.consul tcp" });
+      assert.equal(response?.head, "NOERROR qr aa tc rd");
+      assert.equal(response?.answer.length, response?.additional.length);
+      first.add(response?.answer.join() ?? "");
     }
-    assert.ok(first.size > 1, "not always the same ones");
+    assert.ok(first.size > 1, "the sample should vary");
     for (const size of [700, 1232, 4096, 65_535]) {
-      const bytes = await overUdp("127.0.0.1", dns.port, packetOf(`SRV many.service.consul subnet=2001:db8::/128 edns=${size}`));
+      const bytes = await exchangeUdp("127.0.0.1", dns.port, encodeTestQuery(`SRV many.service.consul subnet=2001:db8::/128 edns=${size}`));
       assert.ok(bytes !== undefined && bytes.length <= size && bytes.length > size / 2, `${bytes?.length} bytes for ${size}`);
     }
   });
 
-  it("writes the lower bits of a TTL that is too long (as 1.8.7 does), and leaves out a text that no message can hold", () => {
-    const question = innerQuestion("x.consul", TYPE.ANY);
+  it("keeps the low bits of an overflowing TTL like Consul 1.8.7, and omits an oversized TXT record", () => {
+    const question = buildInternalQuestion("x.consul", TYPE.ANY);
     const reply = emptyReply(question);
     reply.answers = [textRecord("x.consul", "e".repeat(80_000), 1), textRecord("x.consul", "short", 2_000_000 * 3_600)];
     const written = encodeReply(reply, true);
@@ -126,11 +126,11 @@ describe("DNS under hostile input", () => {
     );
   });
 
-  it("gives records in all orders, each about as often", async () => {
+  it("shuffles records roughly uniformly", async () => {
     await using dns = await TestDns.start(WEB);
     const times = new Map<number, number>();
     for (let round = 0; round < 300; round++) {
-      const bytes = await overUdp("127.0.0.1", dns.port, packetOf("A web.service.consul"));
+      const bytes = await exchangeUdp("127.0.0.1", dns.port, encodeTestQuery("A web.service.consul"));
       const first = bytes?.[12 + 24 + 15] ?? -1; // last byte of the first address
       times.set(first, (times.get(first) ?? 0) + 1);
     }

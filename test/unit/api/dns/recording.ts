@@ -5,41 +5,41 @@ import { freeLoopback } from "../../../support/addresses.ts";
 import { Api } from "../../../support/api.ts";
 import { RunningProgram, removeFolder, scratchFolder } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
-import { ask, type Heard } from "./asking.ts";
+import { queryDns, type TestDnsResponse } from "./client.ts";
 import { QUERIES, REGISTRATIONS } from "./fixture.ts";
 import type { Group } from "./tables.ts";
 
-/** Those that came back; `null`: none did. Under the question's own words. */
-export type Answers = Readonly<Record<string, Heard | null>>;
+/** Responses keyed by query text. `null` means no response. */
+export type Answers = Readonly<Record<string, TestDnsResponse | null>>;
 
-/** How long a question stays without an answer before that is taken for the answer: one that is known to be passed over, and any other. */
+/** Timeouts for queries that are expected to be dropped, and for all others. */
 const SILENCE_MS = 500;
-const PATIENCE_MS = 15_000;
-/** Few enough for what a socket holds. */
-const AT_A_TIME = 16;
+const TIMEOUT_MS = 15_000;
+/** Small enough not to overflow the socket buffer. */
+const CONCURRENCY = 16;
 const PORT = 8600;
 
-/** An agent of its own with this group's configuration and the fixture in its catalog. */
+/** A dedicated agent with a test group's configuration and the fixture in its catalog. */
 export class DnsAgent implements AsyncDisposable {
   readonly address: string;
   readonly api: Api;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #program: RunningProgram;
 
-  private constructor(address: string, folder: string, program: RunningProgram) {
+  private constructor(address: string, directory: string, program: RunningProgram) {
     this.address = address;
-    this.#folder = folder;
+    this.#directory = directory;
     this.#program = program;
     this.api = new Api(address);
   }
 
-  /** Started and ready to be asked. */
+  /** Starts an agent and waits until it is ready. */
   static async start(program: string, config: Readonly<Record<string, unknown>>): Promise<DnsAgent> {
-    const folder = scratchFolder("dns");
+    const directory = scratchFolder("dns");
     const address = `${await freeLoopback()}.1`;
-    const file = writeConfig(folder, config);
+    const file = writeConfig(directory, config);
     const args = ["agent", "-dev", `-bind=${address}`, `-client=${address}`, `-config-file=${file}`];
-    const agent = new DnsAgent(address, folder, new RunningProgram({ command: program, args, logFile: join(folder, "log") }));
+    const agent = new DnsAgent(address, directory, new RunningProgram({ command: program, args, logFile: join(directory, "log") }));
     await until(
       "the agent and its leader are in the catalog",
       async () => JSON.stringify(await agent.api.json("GET", "/v1/health/service/consul?passing")) !== "[]",
@@ -52,44 +52,47 @@ export class DnsAgent implements AsyncDisposable {
     for (const query of QUERIES) await this.api.json("POST", "/v1/query", { body: JSON.stringify(query) });
   }
 
-  /** Runs on with this configuration in place of the one that it was started with. */
+  /** Replaces the configuration and reloads the agent. */
   async reconfigure(config: Readonly<Record<string, unknown>>): Promise<void> {
-    writeConfig(this.#folder, config);
+    writeConfig(this.#directory, config);
     const { status } = await this.api.ask("PUT", "/v1/agent/reload");
     assert.equal(status, 200);
   }
 
-  async answer(text: string, patienceMs = PATIENCE_MS): Promise<Heard | null> {
-    const heard = await ask({ server: this.address, port: PORT, text }, patienceMs);
-    if (heard === undefined) return null;
+  async answer(text: string, timeoutMs = TIMEOUT_MS): Promise<TestDnsResponse | null> {
+    const response = await queryDns({ server: this.address, port: PORT, text }, timeoutMs);
+    if (response === undefined) return null;
     const own = (records: readonly string[]): readonly string[] => records.map((record) => record.replaceAll(this.address, "<self>"));
-    return { ...heard, answer: own(heard.answer), authority: own(heard.authority), additional: own(heard.additional) };
+    return { ...response, answer: own(response.answer), authority: own(response.authority), additional: own(response.additional) };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.api.close();
     await this.#program.kill();
-    removeFolder(this.#folder);
+    removeFolder(this.#directory);
   }
 }
 
-function writeConfig(folder: string, config: Readonly<Record<string, unknown>>): string {
-  const file = join(folder, "config.json");
+function writeConfig(directory: string, config: Readonly<Record<string, unknown>>): string {
+  const file = join(directory, "config.json");
   writeFileSync(file, JSON.stringify({ node_name: "self", disable_update_check: true, log_level: "warn", ...config }));
   return file;
 }
 
-/** Asks all questions of a group of this program, several at a time. `silent`: what is known to be passed over. */
+/**
+ * Runs all of a group's queries against the program, several at a time. `silent` selects queries
+ * that are expected to be dropped.
+ */
 export async function recordGroup(program: string, { config, questions }: Group, silent: (question: string) => boolean): Promise<Answers> {
   await using agent = await DnsAgent.start(program, config);
   await agent.fill();
   const unique = [...new Set(questions)];
-  const answers = new Map<string, Heard | null>();
+  const answers = new Map<string, TestDnsResponse | null>();
   const left = [...unique];
-  const asker = async (): Promise<void> => {
+  const worker = async (): Promise<void> => {
     for (let question = left.shift(); question !== undefined; question = left.shift())
-      answers.set(question, await agent.answer(question, silent(question) ? SILENCE_MS : PATIENCE_MS));
+      answers.set(question, await agent.answer(question, silent(question) ? SILENCE_MS : TIMEOUT_MS));
   };
-  await Promise.all(Array.from({ length: AT_A_TIME }, asker));
+  await Promise.all(Array.from({ length: CONCURRENCY }, worker));
   return Object.fromEntries(unique.map((question) => [question, answers.get(question) ?? null]));
 }

@@ -18,7 +18,7 @@ const ROWS: readonly (readonly [ttls: Readonly<Record<string, number>>, service:
 
 describe("serviceTtl", () => {
   for (const [ttls, service, seconds] of ROWS) {
-    it(`is ${seconds} for "${service}" of ${Object.keys(ttls).length}: a whole name before the longest beginning (Consul docs, service_ttl)`, () =>
+    it(`returns ${seconds} for "${service}" with ${Object.keys(ttls).length} rules, preferring an exact match to the longest prefix`, () =>
       assert.equal(serviceTtl({ serviceTtlS: ttls }, service), seconds));
   }
 });

@@ -26,8 +26,8 @@ export const SETTINGS: DnsSettings = {
   recursorTimeoutMs: 2_000,
 };
 
-/** Instances of one service on nodes of their own, with addresses 10.x.y.z. */
-export function instancesOf(service: string, count: number): readonly CheckedInstance[] {
+/** Builds instances of a service, each on its own node with a 10.x.y.z address. */
+export function buildInstances(service: string, count: number): readonly CheckedInstance[] {
   return Array.from({ length: count }, (_, n) => ({
     node: {
       id: "",
@@ -44,7 +44,7 @@ export function instancesOf(service: string, count: number): readonly CheckedIns
   }));
 }
 
-/** DNS in this process, on a free port, that finds these services and nothing else. */
+/** An in-process DNS server on a free port that serves a fixed set of services. */
 export class TestDns implements AsyncDisposable {
   readonly platform: RealPlatform;
   readonly #scope = new Scope();
@@ -57,25 +57,25 @@ export class TestDns implements AsyncDisposable {
   static async start(
     services: Readonly<Record<string, readonly CheckedInstance[]>>,
     settings: Partial<DnsSettings> = {},
-    parts: Partial<Pick<DnsOptions, "local" | "cache" | "clientNames">> = {},
+    deps: Partial<Pick<DnsOptions, "local" | "cache" | "clientNames">> = {},
   ): Promise<TestDns> {
     const test = new TestDns();
     const meta = { index: 1, lastContactMs: 0, knownLeader: true };
     test.#server = await startDns({
-      place: { domain: "consul", altDomain: "", datacenter: "dc1", nodeName: "self", translateWanAddrs: false },
+      identity: { domain: "consul", altDomain: "", datacenter: "dc1", nodeName: "self", translateWanAddrs: false },
       settings: { ...SETTINGS, ...settings },
       listenAddresses: ["127.0.0.1:0"],
-      local: parts.local,
+      local: deps.local,
       backend: {
         call: async (method, request) => {
           if (method !== "Health.ServiceNodes") throw new KvorumError("no-leader", "No cluster leader");
           const { service } = request as { readonly service: string };
-          // The answer of the one method that is answered here.
+          // Only this method is implemented.
           return { value: services[service] ?? [], meta } as never;
         },
       },
-      cache: parts.cache,
-      ...(parts.clientNames === undefined ? {} : { clientNames: parts.clientNames }),
+      cache: deps.cache,
+      ...(deps.clientNames === undefined ? {} : { clientNames: deps.clientNames }),
       platform: test.platform,
     });
     return test;
@@ -89,8 +89,8 @@ export class TestDns implements AsyncDisposable {
     this.#server?.configure({ ...SETTINGS, ...settings });
   }
 
-  /** What a counter of DNS has come to. */
-  async counted(name: string): Promise<number> {
+  /** Returns the value of a DNS counter. */
+  async getCounter(name: string): Promise<number> {
     const { text } = await this.platform.metricsView.prometheus();
     return Number(new RegExp(`^consul_dns_${name}\\{[^}]*\\} (\\d+)`, "m").exec(text)?.[1] ?? Number.NaN);
   }
@@ -101,29 +101,29 @@ export class TestDns implements AsyncDisposable {
   }
 }
 
-/** What a test's recursor says to a question: bytes, or nothing. */
-export type Says = (question: DecodedPacket, transport: "udp" | "tcp") => Buffer | undefined;
+/** Returns a fake recursor's response to a query, or `undefined` to drop it. */
+export type RecursorHandler = (question: DecodedPacket, transport: "udp" | "tcp") => Buffer | undefined;
 
-/** A DNS server of the test's own, for UDP and TCP at one free port. */
+/** A fake recursor that listens on UDP and TCP on one free port. */
 export class TestRecursor implements AsyncDisposable {
   readonly #socket: dgram.Socket;
   readonly #server: net.Server;
-  /** Names asked for, with the transport. */
-  readonly asked: string[] = [];
+  /** The transport and name of each query received. */
+  readonly queries: string[] = [];
   readonly address: string;
 
-  private constructor(socket: dgram.Socket, server: net.Server, says: Says) {
+  private constructor(socket: dgram.Socket, server: net.Server, handler: RecursorHandler) {
     this.#socket = socket;
     this.#server = server;
     this.address = `127.0.0.1:${socket.address().port}`;
     socket.on("message", (bytes, from) => {
-      const answer = this.#heard(bytes, "udp", says);
+      const answer = this.#handle(bytes, "udp", handler);
       if (answer !== undefined) socket.send(answer, from.port, from.address);
     });
     server.on("connection", (connection) => {
       connection.on("error", () => {});
       connection.on("data", (bytes: Buffer) => {
-        const answer = this.#heard(bytes.subarray(2), "tcp", says);
+        const answer = this.#handle(bytes.subarray(2), "tcp", handler);
         if (answer === undefined) return;
         const length = Buffer.alloc(2);
         length.writeUInt16BE(answer.length);
@@ -132,13 +132,13 @@ export class TestRecursor implements AsyncDisposable {
     });
   }
 
-  static async start(says: Says): Promise<TestRecursor> {
+  static async start(handler: RecursorHandler): Promise<TestRecursor> {
     const server = net.createServer();
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     const { port } = server.address() as net.AddressInfo;
     const socket = dgram.createSocket("udp4");
     await new Promise<void>((resolve) => socket.bind(port, "127.0.0.1", resolve));
-    return new TestRecursor(socket, server, says);
+    return new TestRecursor(socket, server, handler);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -146,23 +146,23 @@ export class TestRecursor implements AsyncDisposable {
     this.#server.close();
   }
 
-  #heard(bytes: Buffer, transport: "udp" | "tcp", says: Says): Buffer | undefined {
-    const question = readable(bytes);
+  #handle(bytes: Buffer, transport: "udp" | "tcp", handler: RecursorHandler): Buffer | undefined {
+    const question = tryDecode(bytes);
     if (question === undefined) return undefined;
-    this.asked.push(`${transport} ${question.questions?.[0]?.name}`);
-    return says(question, transport);
+    this.queries.push(`${transport} ${question.questions?.[0]?.name}`);
+    return handler(question, transport);
   }
 }
 
-function readable(bytes: Buffer): DecodedPacket | undefined {
+function tryDecode(bytes: Buffer): DecodedPacket | undefined {
   try {
     return dnsPacket.decode(bytes);
   } catch {
-    return undefined; // a broken question gets no answer
+    return undefined; // ignore malformed queries
   }
 }
 
-/** An answer to a question with these A records, this code and these flags. */
+/** Encodes a response with the specified A records, code and flags. */
 export function reply(question: DecodedPacket, ips: readonly string[], { code = 0, truncated = false, id = question.id ?? 0 } = {}): Buffer {
   const name = question.questions?.[0]?.name ?? "";
   const answers = ips.map((data): StringAnswer => ({ type: "A", name, ttl: 77, data }));

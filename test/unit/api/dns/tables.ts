@@ -1,4 +1,4 @@
-/** A group of questions that are asked of an agent with this configuration. */
+/** A set of queries and the agent configuration to run them against. */
 export interface Group {
   readonly name: string;
   readonly config: Readonly<Record<string, unknown>>;
@@ -170,7 +170,7 @@ const EDNS = [
   "ANY .",
 ];
 
-/** Header, counts, then bytes: `foo.node.consul A IN` is the usual question. */
+/** The encoded question `foo.node.consul A IN`, used in most raw messages. */
 const Q = "03666f6f046e6f646506636f6e73756c0000010001";
 /** A label of 63 bytes. */
 const LONG = `3f${"61".repeat(63)}`;

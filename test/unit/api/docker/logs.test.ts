@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { framed } from "../../../../src/lib/docker-client/index.ts";
+import { encodeDockerFrame } from "../../../../src/lib/docker-client/index.ts";
 import type { TaskLogs } from "../../../../src/model/index.ts";
 import { Door } from "./support.ts";
 
@@ -28,8 +28,8 @@ describe("logs of a service", () => {
     const { text } = await door.ask("GET", "/services/web/logs?stdout=1&stderr=1&details=1&timestamps=1");
     const who = (task: string): string => `com.docker.swarm.node.id=n,com.docker.swarm.service.id=s,com.docker.swarm.task.id=${task}`;
     const wanted = [
-      framed(1, Buffer.from(`2023-11-14T22:13:20.500000000Z ${who("t1")} one\n`)),
-      framed(2, Buffer.from(`2023-11-14T22:13:20.500000000Z ${who("t2")} two\n`)),
+      encodeDockerFrame(1, Buffer.from(`2023-11-14T22:13:20.500000000Z ${who("t1")} one\n`)),
+      encodeDockerFrame(2, Buffer.from(`2023-11-14T22:13:20.500000000Z ${who("t2")} two\n`)),
     ];
     assert.equal(text, Buffer.concat(wanted).toString());
   });

@@ -10,15 +10,15 @@ import { encodeSerf } from "../../../../src/cluster/gossip/wire/serf.ts";
 import { eachAtOnce } from "../../../../src/lib/util/at-once.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { until } from "../../../support/until.ts";
-import { type OwnMember, startOwn } from "./support/pools.ts";
+import { type TestGossipMember, startTestMember } from "./support/pools.ts";
 import datagrams from "./vectors/datagrams.json" with { type: "json" };
 
 const LARGEST = 2n ** 64n - 1n;
 const VERSIONS = Uint8Array.of(1, 5, 2, 2, 5, 4);
 const user = (message: Parameters<typeof encodeSerf>[0]): Buffer => encodeMessage({ kind: "user", payload: encodeSerf(message) });
 
-/** What kills real peers or has been thought of to kill us. */
-function evil(): readonly Buffer[] {
+/** Returns malicious datagrams, including ones that crash real agents. */
+function maliciousDatagrams(): readonly Buffer[] {
   const alive = { kind: "alive", incarnation: 1, addr: Uint8Array.of(127, 0, 0, 1), port: 1, meta: Uint8Array.of(0xff), versions: VERSIONS } as const;
   return [
     Buffer.alloc(0),
@@ -71,78 +71,78 @@ const QUERY = {
   payload: undefined,
 } as const;
 
-describe("a member among strangers that mean it no good", () => {
-  it("stays alive and says what it dropped, whatever datagrams come", async (t) => {
+describe("a gossip member under hostile input", () => {
+  it("survives malformed datagrams and counts them", async (t) => {
     const loop = await freeLoopback();
-    // the captured members live elsewhere and nobody is to look for them there
+    // Reject the captured members so that the test never contacts their addresses.
     const guard = { refuse: ({ ip }: { readonly ip: string }) => (ip.startsWith("127.") ? undefined : "it is not of this machine") };
-    await using us = await startOwn({ name: "us", bind: `${loop}.1:8301`, guard });
+    await using us = await startTestMember({ name: "us", bind: `${loop}.1:8301`, guard });
     const socket = dgram.createSocket("udp4");
     t.after(() => socket.close());
     const send = (bytes: Uint8Array): Promise<unknown> => new Promise((resolve) => socket.send(bytes, 8301, `${loop}.1`, resolve));
-    for (const bytes of evil()) await send(bytes);
+    for (const bytes of maliciousDatagrams()) await send(bytes);
     const real = datagrams.datagrams.map((each) => Buffer.from(each.hex, "hex")).slice(0, 60);
     for (const [at, bytes] of real.entries()) {
       await send(bytes);
       await send(bytes); // a replay
       await send(bytes.subarray(0, at % bytes.length));
-      const twisted = Buffer.from(bytes);
-      twisted[at % bytes.length] = (twisted[at % bytes.length] ?? 0) ^ (1 << (at % 8));
-      await send(twisted);
+      const corrupted = Buffer.from(bytes);
+      corrupted[at % bytes.length] = (corrupted[at % bytes.length] ?? 0) ^ (1 << (at % 8));
+      await send(corrupted);
     }
     for (let at = 0; at < 300; at++) await send(Buffer.from(Array.from({ length: 1 + (at % 90) }, (_, byte) => (at * 7919 + byte * 104_729) & 0xff)));
 
-    await using friend = await startOwn({ name: "friend", bind: `${loop}.2:8301` });
+    await using friend = await startTestMember({ name: "friend", bind: `${loop}.2:8301` });
     assert.equal((await friend.gossip.join([`${loop}.1`])).joined, 1);
     await until("the friend sees us", () => friend.gossip.member("us")?.status === "alive");
     us.gossip.fireEvent("still", Buffer.from("here"));
-    await until("the friend hears us", () => friend.events.some(({ name }) => name === "still"));
-    assert.ok((await us.counted("memberlist.msg.bad")) > 20);
-    assert.ok(us.log.filter((line) => line.includes("could not be read")).length <= 20, "the log has a bound");
+    await until("the peer receives our event", () => friend.events.some(({ name }) => name === "still"));
+    assert.ok((await us.getCounter("memberlist.msg.bad")) > 20);
+    assert.ok(us.log.filter((line) => line.includes("Failed to decode")).length <= 20, "logging is rate-limited");
     for (const name of ["short", "bare", "odd", ""]) assert.equal(us.gossip.member(name), undefined);
   });
 
-  it("says what it dropped, in a figure and in a line of the log, for each kind of bad input", async (t) => {
+  it("reports each kind of bad input in metrics and logs", async (t) => {
     const loop = await freeLoopback();
     const [key, other] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
-    await using sealed = await startOwn({ name: "sealed", bind: `${loop}.1:8301`, encryption: { keys: [key] } });
-    await using plain = await startOwn({ name: "plain", bind: `${loop}.2:8301` });
-    await using hasty = await startOwn({ name: "hasty", bind: `${loop}.3:8301`, timing: { ...LAN, streamTimeoutMs: 300 } });
+    await using sealed = await startTestMember({ name: "sealed", bind: `${loop}.1:8301`, encryption: { keys: [key] } });
+    await using plain = await startTestMember({ name: "plain", bind: `${loop}.2:8301` });
+    await using hasty = await startTestMember({ name: "hasty", bind: `${loop}.3:8301`, timing: { ...LAN, streamTimeoutMs: 300 } });
     const socket = dgram.createSocket("udp4");
     t.after(() => socket.close());
     const dead = encodeMessage({ kind: "dead", incarnation: 0, node: "plain", from: "x" });
     const options = { compress: false, crc: false, sealing: { key: other, nonce: () => Buffer.alloc(12, 9) } };
     const pushPull = encodeStream({ kind: "push-pull", join: true, nodes: [], userState: Buffer.from([9, 0x81]) }, { compress: false, sealing: undefined });
     const bad = "memberlist.msg.bad";
-    const cases: readonly (readonly [what: string, to: OwnMember, how: "datagram" | "stream", bytes: Buffer, metric: string, said: RegExp | undefined])[] = [
-      ["garbage", plain, "datagram", Buffer.from("ffeeddccbbaa", "hex"), bad, /datagram could not be read.*message type/],
-      ["a cut datagram", plain, "datagram", dead.subarray(0, 9), bad, /datagram could not be read/],
-      ["another checksum", plain, "datagram", Buffer.from([12, 0, 0, 0, 0, ...dead]), bad, /checksum is wrong/],
-      ["a bomb", plain, "datagram", Buffer.from(encodeCompressed(Buffer.alloc(400_000), true)), bad, /datagram could not be read.*larger than|more than/],
-      ["a message told again", plain, "datagram", dead, "memberlist.msg.old", undefined],
-      ["another key", sealed, "datagram", encodeDatagram([dead], options), bad, /no installed key opens it/],
-      ["no key", sealed, "datagram", dead, bad, /no installed key opens it/],
-      ["another key on a stream", sealed, "stream", encodeStream({ kind: "error", error: "x" }, { ...options }), bad, /No installed keys could decrypt/],
+    const cases: readonly (readonly [what: string, to: TestGossipMember, how: "datagram" | "stream", bytes: Buffer, metric: string, said: RegExp | undefined])[] = [
+      ["garbage", plain, "datagram", Buffer.from("ffeeddccbbaa", "hex"), bad, /Failed to decode a datagram.*message type/],
+      ["a truncated datagram", plain, "datagram", dead.subarray(0, 9), bad, /Failed to decode a datagram/],
+      ["a wrong checksum", plain, "datagram", Buffer.from([12, 0, 0, 0, 0, ...dead]), bad, /checksum is wrong/],
+      ["a bomb", plain, "datagram", Buffer.from(encodeCompressed(Buffer.alloc(400_000), true)), bad, /Failed to decode a datagram.*larger than|more than/],
+      ["a duplicate message", plain, "datagram", dead, "memberlist.msg.old", undefined],
+      ["a wrong key", sealed, "datagram", encodeDatagram([dead], options), bad, /no installed key can decrypt it/],
+      ["no key", sealed, "datagram", dead, bad, /no installed key can decrypt it/],
+      ["a wrong key on a stream", sealed, "stream", encodeStream({ kind: "error", error: "x" }, { ...options }), bad, /No installed keys could decrypt/],
       ["no key on a stream", sealed, "stream", pushPull, bad, /remote state is not encrypted/],
-      ["a stream longer than it may be", sealed, "stream", Buffer.from([10, 0x7f, 0xff, 0xff, 0xff]), bad, /larger than limit/],
-      ["a bomb on a stream", plain, "stream", Buffer.from(encodeCompressed(Buffer.alloc(21 * 1024 * 1024), true)), bad, /stream could not be read.*than/],
-      ["half a message and then silence", hasty, "stream", pushPull.subarray(0, 9), bad, /not done in 300 ms/],
-      ["a list with broken news of Serf", plain, "stream", pushPull, bad, /Serf part of a list could not be read/],
+      ["an oversized stream", sealed, "stream", Buffer.from([10, 0x7f, 0xff, 0xff, 0xff]), bad, /larger than limit/],
+      ["a bomb on a stream", plain, "stream", Buffer.from(encodeCompressed(Buffer.alloc(21 * 1024 * 1024), true)), bad, /Failed to decode a stream.*than/],
+      ["half a message and then silence", hasty, "stream", pushPull.subarray(0, 9), bad, /timed out after 300 ms/],
+      ["a push/pull with malformed Serf state", plain, "stream", pushPull, bad, /Failed to decode the Serf state/],
     ];
-    for (const [what, to, how, bytes, metric, said] of cases) {
-      const [before, line] = [await to.counted(metric), to.log.length];
+    for (const [what, to, how, bytes, metric, logPattern] of cases) {
+      const [before, line] = [await to.getCounter(metric), to.log.length];
       if (how === "stream") await stream(to.gossip.address.split(":")[0] ?? "", bytes);
       else socket.send(bytes, 8301, to.gossip.address.split(":")[0]);
-      await until(`${what} is counted`, async () => (await to.counted(metric)) > before);
-      if (said !== undefined) assert.match(to.log.slice(line).join(""), said, what);
+      await until(`${what} is counted`, async () => (await to.getCounter(metric)) > before);
+      if (logPattern !== undefined) assert.match(to.log.slice(line).join(""), logPattern, what);
     }
     assert.equal(plain.gossip.localMember().status, "alive");
   });
 
-  it("bounds streams: garbage, bombs, lengths that lie, silence, and more at once than it takes", async () => {
+  it("limits streams with garbage, bombs, false lengths, idle peers and excess connections", async () => {
     const loop = await freeLoopback();
-    await using us = await startOwn({ name: "us", bind: `${loop}.1:8301`, timing: { ...LAN, streamTimeoutMs: 4_000 } });
-    const lies = [
+    await using us = await startTestMember({ name: "us", bind: `${loop}.1:8301`, timing: { ...LAN, streamTimeoutMs: 4_000 } });
+    const malformed = [
       Buffer.from("GET / HTTP/1.1\r\n\r\n"),
       Buffer.from([6, 0x83, ...text("Nodes"), 0xce, 0x7f, 0xff, 0xff, 0xff, ...text("UserStateLen"), 0, ...text("Join"), 0xc3]),
       Buffer.from([6, 0x81, ...text("Nodes"), 0xff]),
@@ -151,13 +151,14 @@ describe("a member among strangers that mean it no good", () => {
       Buffer.from([8, 0x81, ...text("UserMsgLen"), 0xce, 0x7f, 0xff, 0xff, 0xff]),
       Buffer.alloc(100_000, 6),
     ];
-    const ended = lies.map((bytes) => stream(`${loop}.1`, bytes));
+    const ended = malformed.map((bytes) => stream(`${loop}.1`, bytes));
     const silent = Array.from({ length: 300 }, () => stream(`${loop}.1`, Buffer.alloc(0)));
     await Promise.all([...ended, ...silent]);
-    assert.ok((await us.counted("memberlist.tcp.refused")) >= 1);
+    assert.ok((await us.getCounter("memberlist.tcp.refused")) >= 1);
 
-    const joiners = await Promise.all(Array.from({ length: 60 }, (_, at) => startOwn({ name: `j${at}`, bind: `${loop}.${at + 2}:8301` })));
-    // All in this one process: on a slow machine one may run out of time, and tries again as an agent does.
+    const joiners = await Promise.all(Array.from({ length: 60 }, (_, at) => startTestMember({ name: `j${at}`, bind: `${loop}.${at + 2}:8301` })));
+    // All members share this process, so a join may time out on a slow machine. Retry as an agent
+    // would.
     await eachAtOnce(joiners, 10, (each) => until("it joins", async () => (await each.gossip.join([`${loop}.1`])).joined === 1, 120_000, 500));
     await until("we see them all", () => us.gossip.members().filter(({ status }) => status === "alive").length === 61, 120_000);
     await Promise.all(joiners.map((each) => each[Symbol.asyncDispose]()));
@@ -168,7 +169,7 @@ function text(value: string): readonly number[] {
   return [0xa0 | value.length, ...Buffer.from(value)];
 }
 
-/** Says something on a stream; resolves when the other side has closed it. */
+/** Writes bytes to a stream and resolves when the peer closes it. */
 function stream(host: string, bytes: Buffer): Promise<void> {
   return new Promise((resolve) => {
     const socket = net.connect({ host, port: 8301 });

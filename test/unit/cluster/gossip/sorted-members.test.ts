@@ -4,7 +4,7 @@ import { SortedMembers } from "../../../../src/cluster/gossip/sorted-members.ts"
 import { numbers } from "../../../support/numbers.ts";
 
 describe("SortedMembers", () => {
-  it("follows members that come, change and go, and gives the same list while none does", () => {
+  it("tracks added, changed and removed members, and reuses the list when nothing changes", () => {
     const next = numbers(3);
     const members = new Map<string, { readonly name: string; readonly step: number }>();
     const sorted = new SortedMembers((member: { readonly name: string }) => ({ ...member }));

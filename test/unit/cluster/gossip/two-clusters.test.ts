@@ -3,17 +3,17 @@ import { randomBytes, randomUUID } from "node:crypto";
 import { describe, it } from "node:test";
 import { CLUSTER_TAG, clientTags, type Gossip, lanGuard, lanServerTags } from "../../../../src/cluster/gossip/index.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
-import { type OwnMember, startOwn } from "./support/pools.ts";
+import { type TestGossipMember, startTestMember } from "./support/pools.ts";
 
 const KEY = randomBytes(32);
 
-/** An agent as far as gossip goes; with a `cluster`, a server that has one. */
-async function agent(name: string, bind: string, { cluster, key }: { readonly cluster?: string; readonly key?: Uint8Array } = {}): Promise<OwnMember> {
+/** Starts a gossip member with client tags, or with server tags if `cluster` is set. */
+async function agent(name: string, bind: string, { cluster, key }: { readonly cluster?: string; readonly key?: Uint8Array } = {}): Promise<TestGossipMember> {
   const about = { datacenter: "dc1", id: randomUUID() };
   let pool: Gossip | undefined;
   const tags = cluster === undefined ? clientTags(about) : new Map([...lanServerTags({ ...about, port: 8300 }), [CLUSTER_TAG, cluster]]);
   const encryption = key === undefined ? undefined : { keys: [key] };
-  const own = await startOwn({ name, bind: `${bind}:8301`, tags, guard: lanGuard({ ...about, name, pool: () => pool }), encryption });
+  const own = await startTestMember({ name, bind: `${bind}:8301`, tags, guard: lanGuard({ ...about, name, pool: () => pool }), encryption });
   pool = own.gossip;
   return own;
 }
@@ -24,7 +24,7 @@ describe("two clusters of one datacenter", () => {
     ["equal keys", KEY, KEY],
     ["different keys", KEY, randomBytes(32)],
   ] as const)
-    it(`stay apart with ${keys}, whoever joins whom`, async () => {
+    it(`stay separate with ${keys}, regardless of join direction`, async () => {
       const net = await freeLoopback();
       await using a = await agent("server-a", `${net}.1`, { cluster: "a", ...(first && { key: first }) });
       await using b = await agent("server-b", `${net}.2`, { cluster: "b", ...(second && { key: second }) });
@@ -49,7 +49,7 @@ describe("two clusters of one datacenter", () => {
       );
     });
 
-  it("take in a server that has none yet, and follow one that restored another's snapshot", async () => {
+  it("admit a server without a cluster ID, and accept an ID change after a snapshot restore", async () => {
     const net = await freeLoopback();
     await using a = await agent("server-a", `${net}.1`, { cluster: "a" });
     await using fresh = await agent("fresh", `${net}.2`);

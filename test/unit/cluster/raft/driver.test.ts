@@ -3,19 +3,19 @@ import { describe, it } from "node:test";
 import { MAX_ENTRY_BYTES } from "../../../../src/cluster/raft/limits.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asIndex } from "../../../../src/lib/util/ids.ts";
-import { alone, code, three } from "./groups.ts";
+import { startSingleServer, hasErrorCode, startThreeServers } from "./groups.ts";
 
 describe("startRaft, proposals", () => {
-  it("makes three servers one group that applies every proposal on all of them, in one order", async () => {
-    const { world, leader } = await three();
+  it("applies proposals in the same order on all three servers", async () => {
+    const { world, leader } = await startThreeServers();
     const results = await world.finish(Promise.all(["x", "y", "z"].map((text) => world.propose(leader, text))));
     await world.clock.run(20);
     assert.deepEqual(results, [1, 2, 3]);
     for (const name of ["a", "b", "c"]) assert.deepEqual(world.at(name).machine.list, ["x", "y", "z"]);
   });
 
-  it("makes the proposals of one turn one write and one message to each peer", async () => {
-    const { world, leader, others } = await three();
+  it("batches one tick's proposals into one write and one message per peer", async () => {
+    const { world, leader, others } = await startThreeServers();
     await world.clock.run(20);
     const writes = world.at(leader).disk.writes.length;
     world.sent.length = 0;
@@ -25,8 +25,8 @@ describe("startRaft, proposals", () => {
     assert.deepEqual(appends.map(({ to }) => to).sort(), others);
   });
 
-  it("gathers proposals while a write is under way, and wakes the machine's readers once a turn", async () => {
-    const world = await alone();
+  it("batches proposals during a write and notifies the state machine once per batch", async () => {
+    const world = await startSingleServer();
     const { disk, machine } = world.at("a");
     let open = (): void => {};
     disk.gate = () =>
@@ -46,8 +46,8 @@ describe("startRaft, proposals", () => {
     assert.equal(machine.turns.length, turns + 2);
   });
 
-  it("writes down what it has applied before it closes, however slow its disk is", async () => {
-    const { world, leader, others } = await three();
+  it("persists applied entries before closing, even with a slow disk", async () => {
+    const { world, leader, others } = await startThreeServers();
     const [slow = ""] = others;
     const { disk, machine } = world.at(slow);
     let open = (): void => {};
@@ -65,77 +65,77 @@ describe("startRaft, proposals", () => {
     assert.equal(disk.writes.flatMap(({ entries }) => entries).at(-1)?.index, world.node(leader).status().lastLogIndex);
   });
 
-  it("answers nothing before a majority has it on disk", async () => {
-    const { world, leader, others } = await three();
+  it("does not resolve a proposal before a quorum has persisted it", async () => {
+    const { world, leader, others } = await startThreeServers();
     for (const name of others) world.at(name).disk.hold();
-    let answered = false;
+    let resolved = false;
     world.propose(leader, "x").then(
       () => {
-        answered = true;
+        resolved = true;
       },
       () => {},
     );
     await world.clock.run(200);
-    assert.equal(answered, false);
+    assert.equal(resolved, false);
     assert.deepEqual(world.at(leader).machine.list, []);
   });
 
-  it("refuses with not-leader on a follower, and nothing was done", async () => {
-    const { world, others } = await three();
-    await assert.rejects(world.propose(others[0] ?? "", "x"), code("not-leader"));
-    await assert.rejects(world.node(others[0] ?? "").readBarrier(), code("not-leader"));
+  it("rejects proposals and reads on a follower with not-leader", async () => {
+    const { world, others } = await startThreeServers();
+    await assert.rejects(world.propose(others[0] ?? "", "x"), hasErrorCode("not-leader"));
+    await assert.rejects(world.node(others[0] ?? "").readBarrier(), hasErrorCode("not-leader"));
   });
 
-  it("says leadership-lost for what was on its way when the office was lost", async () => {
-    const { world, leader, others } = await three();
+  it("rejects in-flight proposals with leadership-lost after stepping down", async () => {
+    const { world, leader, others } = await startThreeServers();
     for (const name of others) world.cut.add(`${leader}>${name}`).add(`${name}>${leader}`);
     const lost = world.propose(leader, "x");
     const read = world.node(leader).readBarrier();
     lost.catch(() => {});
     read.catch(() => {});
     await world.clock.run(1500);
-    await assert.rejects(lost, code("leadership-lost"));
-    await assert.rejects(read, code("not-leader"));
+    await assert.rejects(lost, hasErrorCode("leadership-lost"));
+    await assert.rejects(read, hasErrorCode("not-leader"));
     world.cut.clear();
     const next = await world.leader();
     assert.deepEqual(world.at(next).machine.list, []);
   });
 
-  it("refuses with unavailable when too many wait", async () => {
-    const world = await alone();
+  it("rejects with unavailable when the proposal queue is full", async () => {
+    const world = await startSingleServer();
     world.at("a").disk.hold();
     const waiting = Array.from({ length: 16_384 }, () => world.propose("a", "x"));
     for (const each of waiting) each.catch(() => {});
-    await assert.rejects(world.propose("a", "one too many"), code("unavailable"));
+    await assert.rejects(world.propose("a", "one too many"), hasErrorCode("unavailable"));
   });
 
-  it("refuses with too-large what no other server would take, and takes the next", async () => {
-    const world = await alone();
+  it("rejects an oversized entry with too-large and accepts the next one", async () => {
+    const world = await startSingleServer();
     const raft = world.node("a");
-    await assert.rejects(raft.propose(new Uint8Array(MAX_ENTRY_BYTES + 1)), code("too-large"));
+    await assert.rejects(raft.propose(new Uint8Array(MAX_ENTRY_BYTES + 1)), hasErrorCode("too-large"));
     assert.equal(await world.finish(world.propose("a", "next")), 1);
   });
 
-  it("applies in slices that leave the loop to others", async () => {
-    const world = await alone();
+  it("applies entries in time slices", async () => {
+    const world = await startSingleServer();
     const { machine } = world.at("a");
     machine.onApply = () => world.clock.freeze(0.5);
     const turns = machine.turns.length;
     await world.finish(Promise.all(Array.from({ length: 200 }, (_, at) => world.propose("a", `${at}`))));
-    assert.ok(machine.turns.length - turns >= 6, `${machine.turns.length - turns} turns`);
+    assert.ok(machine.turns.length - turns >= 6, `${machine.turns.length - turns} slices`);
   });
 });
 
 describe("startRaft, reads and waits", () => {
-  it("a barrier waits for a majority's word and for what was committed before it (thesis §6.4)", async () => {
-    const { world, leader } = await three();
+  it("a read barrier resolves with the commit index after quorum confirmation (thesis §6.4)", async () => {
+    const { world, leader } = await startThreeServers();
     await world.finish(world.propose(leader, "x"));
     const index = await world.finish(world.node(leader).readBarrier());
     assert.equal(index, world.node(leader).status().commitIndex);
   });
 
-  it("barriers of one turn share one round", async () => {
-    const { world, leader } = await three();
+  it("read barriers from one tick share one heartbeat round", async () => {
+    const { world, leader } = await startThreeServers();
     await world.clock.run(20);
     world.sent.length = 0;
     const all = Promise.all(Array.from({ length: 20 }, () => world.node(leader).readBarrier()));
@@ -144,16 +144,16 @@ describe("startRaft, reads and waits", () => {
     await world.finish(all);
   });
 
-  it("holds the lease while others answer, loses it by the clock, also when the loop stood still", async () => {
-    const { world, leader } = await three();
+  it("holds the lease while peers respond and loses it during an event-loop stall", async () => {
+    const { world, leader } = await startThreeServers();
     await world.clock.run(100);
     assert.equal(world.node(leader).holdsLease(), true);
     world.clock.freeze(250);
     assert.equal(world.node(leader).holdsLease(), false);
   });
 
-  it("waits until an index is applied, or says timeout", async () => {
-    const { world, leader, others } = await three();
+  it("waits for an index to be applied, or times out", async () => {
+    const { world, leader, others } = await startThreeServers();
     const follower = world.node(others[0] ?? "");
     const next = asIndex(follower.status().lastLogIndex + 1);
     const waiting = follower.waitApplied(next, 5000);
@@ -162,11 +162,11 @@ describe("startRaft, reads and waits", () => {
     await world.finish(world.propose(leader, "x"));
     await world.finish(waiting);
     await world.clock.run(100);
-    await assert.rejects(late, code("timeout"));
+    await assert.rejects(late, hasErrorCode("timeout"));
   });
 
-  it("tells what it knows: role, leader, indexes, contact, peers", async () => {
-    const { world, leader, others } = await three();
+  it("reports role, leader, indexes, last contact and peers in its status", async () => {
+    const { world, leader, others } = await startThreeServers();
     await world.finish(world.propose(leader, "x"));
     await world.clock.run(60);
     const status = world.node(leader).status();
@@ -184,8 +184,8 @@ describe("startRaft, reads and waits", () => {
 });
 
 describe("startRaft, failures", () => {
-  it("elects another leader soon when the leader is killed, and loses nothing acknowledged", async () => {
-    const { world, leader } = await three();
+  it("quickly elects a new leader after a crash without losing committed entries", async () => {
+    const { world, leader } = await startThreeServers();
     await world.finish(world.propose(leader, "x"));
     const before = world.clock.now();
     world.kill(leader);
@@ -194,8 +194,8 @@ describe("startRaft, failures", () => {
     assert.equal(await world.finish(world.propose(next, "y")), 2);
   });
 
-  it("a killed server comes back from its disk and catches up", async () => {
-    const { world, leader, others } = await three();
+  it("a killed server restarts from disk and catches up", async () => {
+    const { world, leader, others } = await startThreeServers();
     await world.finish(world.propose(leader, "x"));
     const [dead = ""] = others;
     world.kill(dead);
@@ -205,23 +205,23 @@ describe("startRaft, failures", () => {
     assert.deepEqual(world.at(dead).machine.list, ["x", "y"]);
   });
 
-  it("a failed write ends its part: it leads no more, answers with disk, tells once; the others go on", async () => {
-    const { world, leader, others } = await three();
+  it("a leader steps down after a failed write, rejects calls with disk and reports it once", async () => {
+    const { world, leader, others } = await startThreeServers();
     world.at(leader).disk.gate = () => Promise.reject(new KvorumError("disk", "no space left on device"));
     const doomed = world.propose(leader, "x");
     doomed.catch(() => {});
     await world.until(() => world.at(leader).failures.length > 0);
-    await assert.rejects(doomed, code("leadership-lost"));
-    await assert.rejects(world.propose(leader, "y"), code("disk"));
-    await assert.rejects(world.node(leader).readBarrier(), code("disk"));
+    await assert.rejects(doomed, hasErrorCode("leadership-lost"));
+    await assert.rejects(world.propose(leader, "y"), hasErrorCode("disk"));
+    await assert.rejects(world.node(leader).readBarrier(), hasErrorCode("disk"));
     assert.equal(world.node(leader).holdsLease(), false);
     await world.until(() => others.some((name) => world.node(name).status().role === "leader"), 200);
     await world.clock.run(500);
     assert.equal(world.at(leader).failures.length, 1);
   });
 
-  it("a leader whose disk stands still hands over; a write that waits there is not lost", async () => {
-    const { world, leader, others } = await three();
+  it("a leader with a stalled disk transfers leadership without losing the pending write", async () => {
+    const { world, leader, others } = await startThreeServers();
     await world.clock.run(60);
     world.at(leader).disk.hold();
     assert.equal(await world.finish(world.propose(leader, "x")), 1, "two other disks are a majority");
@@ -229,13 +229,14 @@ describe("startRaft, failures", () => {
     assert.equal(world.at(leader).metrics.values.get("raft.stalls"), 1);
   });
 
-  it("a server that stood still handles what waits in its sockets before it stands for election", async () => {
-    const { world, leader, others } = await three();
+  it("a stalled server processes pending messages before starting an election", async () => {
+    const { world, leader, others } = await startThreeServers();
     const { term } = world.node(leader).status();
     await world.clock.run(100);
     world.clock.freeze(5000);
     await world.clock.run(300);
-    // All three stood still, as on a laptop that slept: whoever leads now leads by the same term or was handed the office.
+    // All three stalled, as on a suspended laptop. Leadership is either unchanged or was
+    // transferred once.
     const candidates = others.map((name) => world.at(name).metrics.values.get("raft.state.precandidate") ?? 0);
     assert.ok(
       candidates.every((count) => count <= 1),
@@ -244,21 +245,21 @@ describe("startRaft, failures", () => {
     assert.ok((await world.leader()) !== "" && world.node(leader).status().term <= term + 1);
   });
 
-  it("refuses a message that is none, and lives", async () => {
-    const { world, leader } = await three();
+  it("ignores invalid messages and keeps running", async () => {
+    const { world, leader } = await startThreeServers();
     world.inject(leader, "b", { kind: "append", term: -1 });
     world.inject(leader, "b", "rubbish");
     assert.equal(await world.finish(world.propose(leader, "x")), 1);
   });
 
-  it("closing fails what waits with unavailable or leadership-lost, and hands over", async () => {
-    const { world, leader, others } = await three();
+  it("closing rejects waiting calls and hands off leadership", async () => {
+    const { world, leader, others } = await startThreeServers();
     await world.clock.run(60);
     const wait = world.node(leader).waitApplied(asIndex(10_000), 60_000);
     wait.catch(() => {});
     await world.node(leader)[Symbol.asyncDispose]();
-    await assert.rejects(wait, code("unavailable"));
-    await assert.rejects(world.propose(leader, "x"), code("unavailable"));
+    await assert.rejects(wait, hasErrorCode("unavailable"));
+    await assert.rejects(world.propose(leader, "x"), hasErrorCode("unavailable"));
     await world.until(() => others.some((name) => world.node(name).status().role === "leader"), 100);
   });
 });

@@ -2,10 +2,10 @@ import type { Entry, LogWrite, RaftStorage, SnapshotMeta, StateMachine } from ".
 import type { Clock, Logger, Metrics, MonotonicMs, UnixMs } from "../../../../src/lib/platform/index.ts";
 import { asTerm, type Index, type NodeId } from "../../../../src/lib/util/ids.ts";
 
-/** Lets all promises that can go on do so. */
-export const breathe = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+/** Lets all pending promise callbacks run. */
+export const flushPromises = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** A clock whose hands the test turns. */
+/** A manually advanced clock. */
 export class FakeClock implements Clock {
   #now = 1000;
   #timers: { readonly at: number; readonly run: () => void }[] = [];
@@ -30,15 +30,15 @@ export class FakeClock implements Clock {
     this.#soon.push(run);
   }
 
-  /** Nothing runs meanwhile: as when the process is stopped. */
+  /** Advances time without running timers, simulating a paused process. */
   freeze(ms: number): void {
     this.#now += ms;
   }
 
-  /** Runs what is due now and what follows at once. */
+  /** Runs all due callbacks, including those that they schedule immediately. */
   async settle(): Promise<void> {
     for (let round = 0; round < 200; round++) {
-      await breathe();
+      await flushPromises();
       const soon = this.#soon;
       this.#soon = [];
       for (const run of soon) run();
@@ -59,8 +59,8 @@ export class FakeClock implements Clock {
 
 export const SILENT: Logger = { named: () => SILENT, trace: () => {}, debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
-/** Metrics that a test can look at. */
-export class SeenMetrics implements Metrics {
+/** In-memory metrics for assertions. */
+export class RecordingMetrics implements Metrics {
   readonly values = new Map<string, number>();
   #count(name: string, amount: number): void {
     this.values.set(name, (this.values.get(name) ?? 0) + amount);
@@ -79,19 +79,19 @@ export class SeenMetrics implements Metrics {
   }
 }
 
-/** A disk that outlives its server. `gate` holds or fails writes. */
+/** In-memory storage that survives server restarts. `gate` can block or fail writes. */
 export class FakeDisk {
   hardState = { term: asTerm(0), votedFor: undefined as NodeId | undefined };
   entries: Entry[] = [];
   snapshots: { readonly meta: SnapshotMeta; readonly content: Buffer }[] = [];
   writes: LogWrite[] = [];
-  cuts: Index[] = [];
+  compactions: Index[] = [];
   gate: () => Promise<void> = () => Promise.resolve();
   snapshotGate: () => Promise<void> = () => Promise.resolve();
 
   #held: ((error: Error) => void)[] = [];
 
-  /** Writes neither succeed nor fail until `free`. */
+  /** Blocks writes until `free` is called. */
   hold(): void {
     this.gate = () =>
       new Promise((_, reject) => {
@@ -99,7 +99,7 @@ export class FakeDisk {
       });
   }
 
-  /** What was held fails now. */
+  /** Fails all blocked writes. */
   free(): void {
     for (const reject of this.#held.splice(0)) reject(new Error("the test is over"));
   }
@@ -114,7 +114,7 @@ export class FakeDisk {
           this.#write(batch);
         },
         compact: async (upTo) => {
-          this.cuts.push(upTo);
+          this.compactions.push(upTo);
           this.entries = this.entries.filter((entry) => entry.index > upTo);
         },
         [Symbol.asyncDispose]: async () => {},
@@ -150,7 +150,7 @@ export class FakeDisk {
   }
 }
 
-/** Keeps the commands as text; the result of a command is how many there are. */
+/** A state machine that stores commands as text and returns their count. */
 export class ListMachine implements StateMachine {
   list: string[] = [];
   turns: number[] = [];

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { LeadershipView } from "../../../../src/cluster/raft/index.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
-import { alone, code, three, voter } from "./groups.ts";
+import { startSingleServer, hasErrorCode, startThreeServers, voter } from "./groups.ts";
 
-describe("startRaft, membership and hand-over", () => {
-  it("adds a server, which gets the log before it votes, and removes one", async () => {
-    const { world, leader, others } = await three();
+describe("startRaft, membership and leadership transfer", () => {
+  it("adds a learner, promotes it and removes another server", async () => {
+    const { world, leader, others } = await startThreeServers();
     await world.finish(world.propose(leader, "x"));
     await world.start("d");
     const node = world.node(leader);
@@ -16,39 +16,39 @@ describe("startRaft, membership and hand-over", () => {
     await world.finish(node.changeMembership({ kind: "promote", id: asNodeId("d") }));
     await world.finish(node.changeMembership({ kind: "remove", id: asNodeId(others[0] ?? "") }));
     assert.deepEqual(node.status().configuration.servers.map((server) => [server.id, server.suffrage]).length, 3);
-    await assert.rejects(world.finish(node.changeMembership({ kind: "remove", id: asNodeId("zz") })), code("not-found"));
+    await assert.rejects(world.finish(node.changeMembership({ kind: "remove", id: asNodeId("zz") })), hasErrorCode("not-found"));
   });
 
-  it("a change that changes nothing is done at once", async () => {
-    const { world, leader, others } = await three();
+  it("completes a no-op change without appending an entry", async () => {
+    const { world, leader, others } = await startThreeServers();
     const index = world.node(leader).status().lastLogIndex;
     const [name = ""] = others;
     await world.finish(world.node(leader).changeMembership({ kind: "add-learner", id: asNodeId(name), address: `${name}:8300`, name }));
     assert.equal(world.node(leader).status().lastLogIndex, index);
   });
 
-  it("transfers leadership, to whom one likes, and says when that is done", async () => {
-    const { world, leader, others } = await three();
+  it("transfers leadership to the requested server and resolves once it leads", async () => {
+    const { world, leader, others } = await startThreeServers();
     const [to = ""] = others;
     await world.clock.run(60);
     await world.finish(world.node(leader).transferLeadership(asNodeId(to)));
     assert.equal(world.node(leader).status().leader?.id, to);
     assert.equal(world.node(to).status().role, "leader");
     await world.finish(world.node(to).transferLeadership(asNodeId(to)));
-    await assert.rejects(world.finish(world.node(leader).transferLeadership()), code("not-leader"));
+    await assert.rejects(world.finish(world.node(leader).transferLeadership()), hasErrorCode("not-leader"));
   });
 
-  it("says so when a transfer comes to nothing", async () => {
-    const { world, leader, others } = await three();
+  it("rejects with timeout when a transfer fails", async () => {
+    const { world, leader, others } = await startThreeServers();
     const [to = ""] = others;
     world.cut.add(`${leader}>${to}`);
-    await assert.rejects(world.finish(world.node(leader).transferLeadership(asNodeId(to))), code("timeout"));
+    await assert.rejects(world.finish(world.node(leader).transferLeadership(asNodeId(to))), hasErrorCode("timeout"));
     world.cut.clear();
     assert.equal(await world.finish(world.propose(await world.leader(), "x")), 1);
   });
 
-  it("tells listeners of every change of leadership and configuration, in the turn of it, until they leave", async () => {
-    const { world, leader, others } = await three();
+  it("notifies listeners of leadership and configuration changes", async () => {
+    const { world, leader, others } = await startThreeServers();
     const [to = ""] = others;
     const views: LeadershipView[] = [];
     const sizes: number[] = [];
@@ -68,8 +68,8 @@ describe("startRaft, membership and hand-over", () => {
     configuration[Symbol.dispose]();
   });
 
-  it("starts a cluster only on an empty log", async () => {
-    const world = await alone();
-    await assert.rejects(world.finish(world.node("a").bootstrap([voter("a")])), code("conflict"));
+  it("bootstraps only when the log is empty", async () => {
+    const world = await startSingleServer();
+    await assert.rejects(world.finish(world.node("a").bootstrap([voter("a")])), hasErrorCode("conflict"));
   });
 });

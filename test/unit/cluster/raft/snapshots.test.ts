@@ -3,26 +3,26 @@ import { describe, it } from "node:test";
 import { recoverRaft } from "../../../../src/cluster/raft/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { FakeDisk, ListMachine } from "./fakes.ts";
-import { alone, code, three, voter, worlds } from "./groups.ts";
+import { startSingleServer, hasErrorCode, startThreeServers, voter, worlds } from "./groups.ts";
 import { World } from "./world.ts";
 
-/** Three servers, one of which was killed before the leader's log went far beyond what it has. */
-async function oneAway() {
+/** Starts three servers, kills one, and advances the log far past it. */
+async function createLaggingCluster() {
   const world = new World();
   worlds.push(world);
   const settings = { snapshotEntries: 20, tailEntries: 5 };
   for (const name of ["a", "b", "c"]) await world.start(name, settings);
   for (const name of ["a", "b", "c"]) await world.finish(world.node(name).bootstrap(["a", "b", "c"].map(voter)));
   const leader = await world.leader();
-  const away = leader === "a" ? "b" : "a";
-  world.kill(away);
+  const lagging = leader === "a" ? "b" : "a";
+  world.kill(lagging);
   for (let n = 0; n < 60; n++) await world.finish(world.propose(leader, `${n}`));
-  return { world, leader, away, settings };
+  return { world, leader, away: lagging, settings };
 }
 
 describe("startRaft, snapshots", () => {
-  it("takes one after so many entries, and cuts the log on disk", async () => {
-    const world = await alone({ snapshotEntries: 20, tailEntries: 5 });
+  it("takes a snapshot at the entry threshold and compacts the stored log", async () => {
+    const world = await startSingleServer({ snapshotEntries: 20, tailEntries: 5 });
     for (let n = 0; n < 30; n++) await world.finish(world.propose("a", `${n}`));
     await world.clock.run(20);
     const { disk } = world.at("a");
@@ -31,8 +31,8 @@ describe("startRaft, snapshots", () => {
     assert.equal(world.node("a").status().snapshotIndex, disk.snapshots.at(-1)?.meta.index);
   });
 
-  it("takes the next one of a large state when the log has grown by half its size (thesis §5.1.2)", async () => {
-    const world = await alone({ snapshotEntries: 20, tailEntries: 5 });
+  it("defers the next snapshot until the log grows by half the snapshot size (thesis §5.1.2)", async () => {
+    const world = await startSingleServer({ snapshotEntries: 20, tailEntries: 5 });
     await world.finish(world.propose("a", "x".repeat(100_000)));
     const { index } = await world.finish(world.node("a").snapshotNow());
 
@@ -44,8 +44,8 @@ describe("startRaft, snapshots", () => {
     await world.until(() => world.node("a").status().snapshotIndex > index);
   });
 
-  it("takes one when asked, once for all who ask, and none when nothing has changed", async () => {
-    const world = await alone();
+  it("shares one on-demand snapshot between callers and skips it if nothing changed", async () => {
+    const world = await startSingleServer();
     await world.finish(world.propose("a", "x"));
     const [first, second] = await world.finish(Promise.all([world.node("a").snapshotNow(), world.node("a").snapshotNow()]));
     assert.equal(first, second);
@@ -53,15 +53,15 @@ describe("startRaft, snapshots", () => {
     assert.equal(world.at("a").disk.snapshots.length, 1);
   });
 
-  it("refuses to take one of nothing", async () => {
+  it("rejects a snapshot when nothing has been applied", async () => {
     const world = new World();
     worlds.push(world);
     const node = await world.start("a");
-    await assert.rejects(node.snapshotNow(), code("conflict"));
+    await assert.rejects(node.snapshotNow(), hasErrorCode("conflict"));
   });
 
-  it("a snapshot that cannot be written harms nothing, and is not tried again at once", async () => {
-    const world = await alone({ snapshotEntries: 5 });
+  it("keeps running and backs off after a snapshot write fails", async () => {
+    const world = await startSingleServer({ snapshotEntries: 5 });
     let attempts = 0;
     world.at("a").disk.snapshotGate = () => {
       attempts++;
@@ -74,8 +74,8 @@ describe("startRaft, snapshots", () => {
     assert.equal(attempts, 2);
   });
 
-  it("goes on from its snapshot and its log after a restart", async () => {
-    const world = await alone({ snapshotEntries: 20, tailEntries: 5 });
+  it("restores from its snapshot and log after a restart", async () => {
+    const world = await startSingleServer({ snapshotEntries: 20, tailEntries: 5 });
     for (let n = 0; n < 30; n++) await world.finish(world.propose("a", `${n}`));
     const { list } = world.at("a").machine;
     world.kill("a");
@@ -85,31 +85,31 @@ describe("startRaft, snapshots", () => {
     assert.equal(await world.finish(world.propose("a", "next")), 31);
   });
 
-  it("brings a server that was away for long up with a snapshot", async () => {
-    const { world, leader, away, settings } = await oneAway();
-    await world.start(away, settings);
-    await world.until(() => world.at(away).machine.list.length === 60);
-    assert.equal(world.at(away).machine.restores, 1);
-    assert.equal(world.at(away).disk.snapshots.length, 1);
+  it("catches up a lagging server with a snapshot", async () => {
+    const { world, leader, away: lagging, settings } = await createLaggingCluster();
+    await world.start(lagging, settings);
+    await world.until(() => world.at(lagging).machine.list.length === 60);
+    assert.equal(world.at(lagging).machine.restores, 1);
+    assert.equal(world.at(lagging).disk.snapshots.length, 1);
     await world.finish(world.propose(leader, "after"));
-    await world.until(() => world.at(away).machine.list.length === 61);
+    await world.until(() => world.at(lagging).machine.list.length === 61);
   });
 
-  it("a server that cannot restore what it received keeps its state and is tried again", async () => {
-    const { world, away, settings } = await oneAway();
+  it("a server that fails to install a snapshot keeps its state, and the leader retries", async () => {
+    const { world, away: lagging, settings } = await createLaggingCluster();
     let broken = true;
-    world.at(away).disk.snapshotGate = () => (broken ? Promise.reject(new KvorumError("disk", "no space left on device")) : Promise.resolve());
-    await world.start(away, settings);
+    world.at(lagging).disk.snapshotGate = () => (broken ? Promise.reject(new KvorumError("disk", "no space left on device")) : Promise.resolve());
+    await world.start(lagging, settings);
     await world.clock.run(1500);
-    assert.deepEqual(world.at(away).machine.list, []);
+    assert.deepEqual(world.at(lagging).machine.list, []);
     broken = false;
-    await world.until(() => world.at(away).machine.list.length === 60);
+    await world.until(() => world.at(lagging).machine.list.length === 60);
   });
 });
 
 describe("recoverRaft", () => {
-  async function left(): Promise<FakeDisk> {
-    const { world, leader, others } = await three();
+  async function createDiskAfterQuorumLoss(): Promise<FakeDisk> {
+    const { world, leader, others } = await startThreeServers();
     await world.finish(world.propose(leader, "x"));
     await world.clock.run(50);
     for (const name of others) world.kill(name);
@@ -120,9 +120,9 @@ describe("recoverRaft", () => {
     return world.at(leader).disk;
   }
 
-  it("a server starts alone with what it has, committed or not", async () => {
-    const disk = await left();
-    const world = await alone({ recover: { servers: [voter("a")] } }, disk);
+  it("starts a single server from its whole log, including uncommitted entries", async () => {
+    const disk = await createDiskAfterQuorumLoss();
+    const world = await startSingleServer({ recover: { servers: [voter("a")] } }, disk);
     await world.until(() => world.node("a").status().role === "leader");
     assert.deepEqual(world.at("a").machine.list, ["x", "never acknowledged"]);
     assert.deepEqual(world.node("a").status().configuration, { servers: [voter("a")] });
@@ -130,8 +130,8 @@ describe("recoverRaft", () => {
     assert.deepEqual(disk.entries[0]?.index, (disk.snapshots.at(-1)?.meta.index ?? 0) + 1);
   });
 
-  it("works on a closed server's disk too, and again", async () => {
-    const disk = await left();
+  it("is idempotent on a stopped server's disk", async () => {
+    const disk = await createDiskAfterQuorumLoss();
     const world = new World();
     for (let n = 0; n < 2; n++) {
       const machine = new ListMachine();
@@ -140,10 +140,10 @@ describe("recoverRaft", () => {
     }
   });
 
-  it("refuses an empty disk, and a configuration without voters", async () => {
+  it("rejects an empty disk and a configuration without voters", async () => {
     const world = new World();
     const from = (disk: FakeDisk) => ({ storage: disk.open(), machine: new ListMachine(), clock: world.clock });
-    await assert.rejects(recoverRaft({ ...from(new FakeDisk()), configuration: { servers: [voter("a")] } }), code("conflict"));
-    await assert.rejects(recoverRaft({ ...from(await left()), configuration: { servers: [] } }), code("bad-request"));
+    await assert.rejects(recoverRaft({ ...from(new FakeDisk()), configuration: { servers: [voter("a")] } }), hasErrorCode("conflict"));
+    await assert.rejects(recoverRaft({ ...from(await createDiskAfterQuorumLoss()), configuration: { servers: [] } }), hasErrorCode("bad-request"));
   });
 });

@@ -1,65 +1,68 @@
 import { type RaftNode, type RaftOptions, type RaftTransport, type ServerEntry, startRaft } from "../../../../src/cluster/raft/index.ts";
 import { asNodeId, type NodeId } from "../../../../src/lib/util/ids.ts";
-import { FakeClock, FakeDisk, ListMachine, SeenMetrics, SILENT } from "./fakes.ts";
+import { FakeClock, FakeDisk, ListMachine, RecordingMetrics, SILENT } from "./fakes.ts";
 
-export interface Place {
+export interface TestServer {
   readonly name: string;
   readonly disk: FakeDisk;
   machine: ListMachine;
-  metrics: SeenMetrics;
+  metrics: RecordingMetrics;
   node: RaftNode | undefined;
   failures: unknown[];
 }
 
-/** Servers with in-memory ports on one fake clock. Messages take `latencyMs` and keep their order. */
+/**
+ * Raft servers with in-memory storage and transport on one fake clock. Messages arrive in order
+ * after `latencyMs`.
+ */
 export class World {
   readonly clock = new FakeClock();
-  readonly places = new Map<string, Place>();
+  readonly servers = new Map<string, TestServer>();
   readonly cut = new Set<string>();
   readonly sent: { readonly from: string; readonly to: string; readonly message: unknown }[] = [];
   readonly #handlers = new Map<string, { readonly handler: (from: NodeId, message: unknown) => void; readonly unreachable: (id: NodeId) => void }>();
   latencyMs = 1;
   #random = 12345;
 
-  #chance(): number {
+  #nextRandom(): number {
     this.#random = (this.#random * 1103515245 + 12345) % 2147483648;
     return this.#random;
   }
 
-  /** The server of this name will find this disk. */
-  lend(name: string, disk: FakeDisk): void {
-    this.places.set(name, { name, disk, machine: new ListMachine(), metrics: new SeenMetrics(), node: undefined, failures: [] });
+  /** Assigns the disk that the named server will start with. */
+  setDisk(name: string, disk: FakeDisk): void {
+    this.servers.set(name, { name, disk, machine: new ListMachine(), metrics: new RecordingMetrics(), node: undefined, failures: [] });
   }
 
-  /** As if it had come off the wire. */
+  /** Delivers a raw message to a server. */
   inject(to: string, from: string, message: unknown): void {
     this.#handlers.get(to)?.handler(asNodeId(from), message);
   }
 
-  async start(name: string, more: Partial<RaftOptions> = {}): Promise<RaftNode> {
-    const disk = this.places.get(name)?.disk ?? new FakeDisk();
+  async start(name: string, overrides: Partial<RaftOptions> = {}): Promise<RaftNode> {
+    const disk = this.servers.get(name)?.disk ?? new FakeDisk();
     const machine = new ListMachine();
-    const metrics = new SeenMetrics();
-    const place: Place = { name, disk, machine, metrics, node: undefined, failures: [] };
-    this.places.set(name, place);
+    const metrics = new RecordingMetrics();
+    const place: TestServer = { name, disk, machine, metrics, node: undefined, failures: [] };
+    this.servers.set(name, place);
     const node = await startRaft({
       id: asNodeId(name),
       storage: disk.open(),
       transport: this.#transport(name),
       machine,
       clock: this.clock,
-      random: { int: (below) => this.#chance() % below, bytes: (count) => new Uint8Array(count) },
+      random: { int: (below) => this.#nextRandom() % below, bytes: (count) => new Uint8Array(count) },
       log: SILENT,
       metrics,
       raftMultiplier: 1,
       onDiskFailure: (error) => place.failures.push(error),
-      ...more,
+      ...overrides,
     });
     place.node = node;
     return node;
   }
 
-  /** As kill -9 and a closed socket: nothing more is said or written. */
+  /** Simulates kill -9: the server stops sending and writing, and its connections close. */
   kill(name: string): void {
     this.#handlers.delete(name);
     const place = this.at(name);
@@ -68,11 +71,11 @@ export class World {
     void place.node?.[Symbol.asyncDispose]();
     place.disk.free();
 
-    this.places.set(name, { ...place, disk, node: undefined });
+    this.servers.set(name, { ...place, disk, node: undefined });
     for (const { unreachable } of this.#handlers.values()) unreachable(asNodeId(name));
   }
 
-  /** Three voters, bootstrapped by the first. */
+  /** Starts and bootstraps the named voters, and waits for a leader. */
   static async of(...names: string[]): Promise<World> {
     const world = new World();
     for (const name of names) await world.start(name);
@@ -82,8 +85,8 @@ export class World {
     return world;
   }
 
-  at(name: string): Place {
-    const place = this.places.get(name);
+  at(name: string): TestServer {
+    const place = this.servers.get(name);
     if (place === undefined) throw new Error(`No server ${name}`);
     return place;
   }
@@ -98,7 +101,7 @@ export class World {
   async leader(): Promise<string> {
     for (let ms = 0; ms < 10_000; ms += 10) {
       await this.clock.run(10);
-      const running = [...this.places.values()].filter((place) => place.node !== undefined);
+      const running = [...this.servers.values()].filter((place) => place.node !== undefined);
       const views = new Set(running.map((place) => place.node?.status().leader?.id));
       const [leader] = views;
       if (views.size === 1 && leader !== undefined && this.at(leader).node?.status().role === "leader") return leader;
@@ -112,13 +115,13 @@ export class World {
     const watched = promise.finally(() => {
       done = true;
     });
-    watched.catch(() => {}); // it is awaited below
+    watched.catch(() => {}); // awaited below
     for (let ms = 0; ms < limitMs; ms += 5) {
       await this.clock.settle();
       if (done) return watched;
       await this.clock.run(5);
     }
-    throw new Error("does not finish");
+    throw new Error("promise did not settle in time");
   }
 
   async until(condition: () => boolean, limitMs = 10_000): Promise<void> {
@@ -126,7 +129,7 @@ export class World {
       if (condition()) return;
       await this.clock.run(5);
     }
-    throw new Error("does not come true");
+    throw new Error("condition was not met in time");
   }
 
   propose(name: string, text: string): Promise<unknown> {
@@ -134,7 +137,7 @@ export class World {
   }
 
   async close(): Promise<void> {
-    for (const place of this.places.values()) {
+    for (const place of this.servers.values()) {
       const closed = place.node?.[Symbol.asyncDispose]();
       place.disk.free();
       await closed;
@@ -147,9 +150,9 @@ export class World {
         this.sent.push({ from: name, to, message });
         if (this.cut.has(`${name}>${to}`)) return;
         this.clock.after(this.latencyMs, () => {
-          const station = this.#handlers.get(to);
-          if (station === undefined) this.#handlers.get(name)?.unreachable(to);
-          else if (!this.cut.has(`${name}>${to}`)) station.handler(asNodeId(name), message);
+          const receiver = this.#handlers.get(to);
+          if (receiver === undefined) this.#handlers.get(name)?.unreachable(to);
+          else if (!this.cut.has(`${name}>${to}`)) receiver.handler(asNodeId(name), message);
         });
       },
       receive: (handler, unreachable) => void this.#handlers.set(name, { handler, unreachable }),

@@ -6,7 +6,7 @@ import type { LogWrite, SnapshotStore } from "../../../../src/cluster/raft/index
 import { FormatFile } from "../../../../src/cluster/storage/format.ts";
 import { FormatGuard } from "../../../../src/cluster/storage/format-guard.ts";
 import { encodeCommand, entryVersion, snapshotVersion } from "../../../../src/server/state/index.ts";
-import { done, Bench as StateBench } from "../../server/state/harness.ts";
+import { assertDone, StoreHarness as StateBench } from "../../server/state/harness.ts";
 import { Bench } from "./fixture.ts";
 
 const readFormat = async (bench: Bench): Promise<unknown> => JSON.parse(await readFile(join(bench.folder, "format.json"), "utf8"));
@@ -52,7 +52,7 @@ describe("the data format number", () => {
       for (const chunk of state.store.snapshot().chunks()) await guarded.write(chunk);
     };
     await save();
-    done(state.run("version.raise", { version: 2 }));
+    assertDone(state.run("version.raise", { version: 2 }));
     await save();
     assert.deepEqual(atWrite, [{ version: 1 }, { version: 3, encrypted: false }]);
   });

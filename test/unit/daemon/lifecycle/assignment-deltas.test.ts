@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { AssignedWork } from "../../../../src/daemon/lifecycle/assigned-work.ts";
 import type { Assignments, Backend, RequestOf, SwarmChange } from "../../../../src/model/index.ts";
-import { maxAssignmentHistory } from "../../../../src/server/state/limits.ts";
+import { MAX_ASSIGNMENT_HISTORY } from "../../../../src/server/state/limits.ts";
 import { HandClock } from "../../../support/hand-clock.ts";
 import { numbers } from "../../../support/numbers.ts";
 import { Fixture, PLACED, secret, task } from "../../server/state/swarm-fixture.ts";
@@ -70,9 +70,9 @@ describe("an agent that follows its assignments", () => {
     const { fixture, read } = world();
     fixture.write([task("a", { nodeId: "n1" })]);
     await read();
-    fixture.write(many(maxAssignmentHistory, "n1"));
+    fixture.write(many(MAX_ASSIGNMENT_HISTORY, "n1"));
     const { tasks, delta } = await read();
-    assert.deepEqual([tasks.length, delta], [maxAssignmentHistory + 1, undefined]);
+    assert.deepEqual([tasks.length, delta], [MAX_ASSIGNMENT_HISTORY + 1, undefined]);
   });
 
   it("pauses between questions only while thousands of tasks change, and hardly at all in a small cluster", async () => {

@@ -7,7 +7,7 @@ import { createAuthority, crossSign } from "../../../../src/lib/pki/index.ts";
 import { realPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { idOf } from "../../cluster/rpc/helpers.ts";
-import { configOf } from "../../server/cluster.ts";
+import { createServerConfig } from "../../server/cluster.ts";
 
 const DAY_MS = 86_400_000;
 const now = Date.now();
@@ -22,7 +22,7 @@ describe("certificates of a swarm", () => {
 
   async function start(identity: AgentIdentity, bind = "127.0.0.1:0"): Promise<Rpc> {
     count++;
-    const { current: security } = await AgentSecurity.open(configOf(1), platform.files, identity);
+    const { current: security } = await AgentSecurity.open(createServerConfig(1), platform.files, identity);
     const place = { bind, advertise: bind, datacenter: "dc1" };
     return scope.use(await Rpc.start({ platform, id: idOf(count), name: `s${count}`, ...place, security }));
   }

@@ -60,7 +60,7 @@ class Cluster {
         for (const teller of this.#tellers) teller.receive(request);
         return undefined;
       case "Swarm.TellLogs":
-        return { isWanted: await this.#logs.tell(request.session, request.pieces) };
+        return { isWanted: await this.#logs.push(request.session, request.pieces) };
       case "Swarm.TakeLogs":
         return this.#logs.take(request);
       default:
@@ -205,7 +205,7 @@ describe("LogExchange", () => {
     const exchange = new LogExchange(realClock);
     await exchange.take({ session: "s", begin: true, waitMs: 0 });
     const lines = Array.from({ length: 20_000 }, () => line(""));
-    const sending = exchange.tell("s", [{ taskId: "t", lines, isLast: false, fault: "" }]);
+    const sending = exchange.push("s", [{ taskId: "t", lines, isLast: false, fault: "" }]);
     const outcome = await Promise.race([sending, new Promise((resolve) => setImmediate(resolve, "waiting"))]);
     exchange.close();
     assert.equal(outcome, "waiting");

@@ -8,7 +8,7 @@ import { realClock } from "../../../../src/lib/platform/clock.ts";
 import { RealFiles } from "../../../../src/lib/platform/files.ts";
 import { SystemRandom } from "../../../../src/lib/platform/random.ts";
 import { removeFolder, scratchFolder } from "../../../support/processes.ts";
-import { configOf } from "../../server/cluster.ts";
+import { createServerConfig } from "../../server/cluster.ts";
 
 describe("prepareCluster", () => {
   const folder = scratchFolder("prepare");
@@ -19,7 +19,7 @@ describe("prepareCluster", () => {
   it("leaves a data directory that begins a cluster of which the join tokens are, once", async () => {
     const platform = { clock: realClock, random: new SystemRandom(), files };
     const asked = {
-      config: { ...configOf(1), dataDir },
+      config: { ...createServerConfig(1), dataDir },
       platform,
       interfaces: [],
       listen: "127.0.0.1:0",

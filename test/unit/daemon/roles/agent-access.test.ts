@@ -5,7 +5,7 @@ import { OwnTokens } from "../../../../src/daemon/roles/access/tokens.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { Backend } from "../../../../src/model/index.ts";
 import { HandClock } from "../../../support/hand-clock.ts";
-import { configOf } from "../../server/cluster.ts";
+import { createServerConfig } from "../../server/cluster.ts";
 
 /** A client agent whose servers answer as `servers` does. */
 function agent(servers: (token: string) => string | Promise<string>, enableHostPolicy = false) {
@@ -14,7 +14,7 @@ function agent(servers: (token: string) => string | Promise<string>, enableHostP
     const rules = await servers(options.token);
     return { value: { accessorId: `of ${options.token}`, isManagement: false, rules: [rules], services: [], nodes: [], expiresAt: undefined } };
   };
-  const config = { ...configOf(1).access, enabled: true, defaultPolicy: "deny", tokenTtlMs: 30_000, enableHostPolicy } as const;
+  const config = { ...createServerConfig(1).access, enabled: true, defaultPolicy: "deny", tokenTtlMs: 30_000, enableHostPolicy } as const;
   const tokens = new OwnTokens({ ...config.tokens, agent: "own" });
   const parts = { config, tokens, clock, backend: { call } as unknown as Backend, datacenter: "dc1", nodeName: "n1", isServer: false };
   return { clock, access: new AgentAccess(parts as unknown as AgentAccessOptions) };

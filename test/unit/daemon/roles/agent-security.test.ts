@@ -7,7 +7,7 @@ import { AgentSecurity } from "../../../../src/daemon/roles/agent-security.ts";
 import { RealFiles } from "../../../../src/lib/platform/files.ts";
 import { removeFolder, scratchFolder } from "../../../support/processes.ts";
 import { AUTHORITY, CLIENT_KEY, SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
-import { configOf } from "../../server/cluster.ts";
+import { createServerConfig } from "../../server/cluster.ts";
 
 const folder = scratchFolder("agent-security");
 after(() => removeFolder(folder));
@@ -18,7 +18,7 @@ const at = (name: string, content: string): string => {
 const [certFile, keyFile, caFile] = [at("cert.pem", SERVER_CERT), at("key.pem", SERVER_KEY), at("ca.pem", AUTHORITY)];
 
 function open(tls: Partial<RuntimeConfig["tls"]>, server = true): Promise<AgentSecurity> {
-  const config = configOf(1);
+  const config = createServerConfig(1);
   return AgentSecurity.open({ ...config, server, tls: { ...config.tls, ...tls } }, new RealFiles());
 }
 
@@ -38,7 +38,7 @@ describe("AgentSecurity", () => {
     assert.equal(plain.current.context, undefined);
     const security = await open({ caFile, certFile, keyFile, verifyIncoming: true, verifyOutgoing: true });
     const before = security.current;
-    const config = configOf(1);
+    const config = createServerConfig(1);
 
     (await security.prepare({ ...config, tls: { ...config.tls, caFile, certFile, keyFile, verifyIncoming: true, verifyOutgoing: true } }))();
 

@@ -3,7 +3,7 @@ import { Resolver } from "node:dns/promises";
 import { describe, it } from "node:test";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import { until } from "../../../support/until.ts";
-import { configOf, TestCluster } from "../../server/cluster.ts";
+import { createServerConfig, TestCluster } from "../../server/cluster.ts";
 
 const ROOT = "00000000-0000-4000-8000-0000000000aa";
 const READ_ALL = 'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }';
@@ -11,7 +11,7 @@ const CACHED_PATHS = ["catalog/services", "catalog/service/web", "health/service
 
 /** A server with ACLs, one service instance, and a token that may read it. */
 async function startServer({ tokenTtlMs = 3_600_000, dnsUsesCache = false } = {}) {
-  const base = configOf(1);
+  const base = createServerConfig(1);
   const access = { ...base.access, enabled: true, defaultPolicy: "deny", tokenTtlMs, tokens: { ...base.access.tokens, master: ROOT, agent: ROOT } } as const;
   const http = { ...base.http, listen: ["127.0.0.1:0"], useCache: true };
   const cluster = await TestCluster.start(1, { access, http, dns: { ...base.dns, listen: ["127.0.0.1:0"], useCache: dnsUsesCache } });

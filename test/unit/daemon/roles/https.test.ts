@@ -8,7 +8,7 @@ import { checkIdentity, credentialsOf, secureDoor } from "../../../../src/daemon
 import { RealFiles } from "../../../../src/lib/platform/files.ts";
 import { removeFolder, scratchFolder } from "../../../support/processes.ts";
 import { AUTHORITY, CLIENT_CERT, CLIENT_KEY, SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
-import { configOf } from "../../server/cluster.ts";
+import { createServerConfig } from "../../server/cluster.ts";
 import { server } from "../config/support.ts";
 
 const folder = scratchFolder("https");
@@ -25,7 +25,7 @@ mkdirSync(authorities);
 writeFileSync(join(authorities, "one.pem"), AUTHORITY);
 
 function withTls(tls: Partial<RuntimeConfig["tls"]>): RuntimeConfig {
-  const config = configOf(1);
+  const config = createServerConfig(1);
   return { ...config, tls: { ...config.tls, ...tls, https: { ...config.tls.https, ...tls } } };
 }
 

@@ -8,9 +8,9 @@ import { planRecovery, type RunningNode, recover, startNode } from "../../../../
 import { realPlatform, type Signals, type StopSignal } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { until } from "../../../support/until.ts";
-import { configOf, READ, TestCluster, WRITE } from "../../server/cluster.ts";
+import { createServerConfig, READ, TestCluster, WRITE } from "../../server/cluster.ts";
 
-const HTTP = { ...configOf(1).http, listen: ["127.0.0.1:0"] };
+const HTTP = { ...createServerConfig(1).http, listen: ["127.0.0.1:0"] };
 
 /** A node on disk or in memory with real everything but signals, which the test gives. */
 async function start(scope: Scope, config: RuntimeConfig, signals?: Signals): Promise<RunningNode> {
@@ -34,7 +34,7 @@ async function inFolder(run: (folder: string) => Promise<void>): Promise<void> {
 describe("startNode", () => {
   it("answers HTTP as a dev agent, a write as soon as it runs", async () => {
     await using scope = new Scope();
-    const node = await start(scope, configOf(1, { devMode: true, http: HTTP }));
+    const node = await start(scope, createServerConfig(1, { devMode: true, http: HTTP }));
     const url = `http://${node.httpAddresses[0]}/v1/kv/greeting`;
 
     const put = await fetch(url, { method: "PUT", body: "hello" });
@@ -47,7 +47,7 @@ describe("startNode", () => {
 
   it("keeps who it is and what it was told over a restart", () =>
     inFolder(async (folder) => {
-      const config = configOf(1, { nodeId: "", dataDir: folder, bootstrap: true });
+      const config = createServerConfig(1, { nodeId: "", dataDir: folder, bootstrap: true });
       const ids: string[] = [];
       for (const round of [1, 2]) {
         await using scope = new Scope();
@@ -64,9 +64,9 @@ describe("startNode", () => {
   it("refuses a data directory that another process has, and leaves nothing running", () =>
     inFolder(async (folder) => {
       await using scope = new Scope();
-      await start(scope, configOf(1, { dataDir: folder, bootstrap: true }));
+      await start(scope, createServerConfig(1, { dataDir: folder, bootstrap: true }));
 
-      await assert.rejects(start(scope, configOf(2, { nodeId: "", dataDir: folder, rpcBind: "127.0.0.1:0" })), { code: "disk" });
+      await assert.rejects(start(scope, createServerConfig(2, { nodeId: "", dataDir: folder, rpcBind: "127.0.0.1:0" })), { code: "disk" });
     }));
 
   it("stops on SIGTERM without leaving, and leaves first where it is told to", async () => {
@@ -80,9 +80,9 @@ describe("startNode", () => {
           return { [Symbol.dispose]: () => undefined };
         },
       };
-      const node = await start(scope, configOf(3, { leaveOnTerminate }), signals);
+      const node = await start(scope, createServerConfig(3, { leaveOnTerminate }), signals);
       await cluster.leader.backend.call("Operator.RaftAddPeer", { address: node.rpcAddress, options: WRITE });
-      await cluster.promoted(3);
+      await cluster.waitForVoters(3);
 
       send("SIGTERM");
 
@@ -94,10 +94,10 @@ describe("startNode", () => {
   it("brings a server back whose cluster lost its quorum, by command, after saying what is lost", () =>
     inFolder(async (folder) => {
       await using cluster = await TestCluster.start(2);
-      const config = configOf(3, { dataDir: folder });
+      const config = createServerConfig(3, { dataDir: folder });
       const node = await cluster.add(3, config);
       await cluster.leader.backend.call("Operator.RaftAddPeer", { address: node.rpcAddress, options: WRITE });
-      await cluster.promoted(3);
+      await cluster.waitForVoters(3);
       await cluster.leader.backend.call("KV.Apply", { write: { verb: "set", key: "k" as never, value: Buffer.from("1"), flags: 0n }, options: WRITE });
       await until("it has it", () => node.state.kv.get("k" as never).value !== undefined);
       await cluster.stop(node);
@@ -120,7 +120,7 @@ describe("startNode", () => {
 
   it("takes a peers.json in at the start, and deletes it", () =>
     inFolder(async (folder) => {
-      const config = configOf(1, { dataDir: folder, bootstrap: true });
+      const config = createServerConfig(1, { dataDir: folder, bootstrap: true });
       {
         await using scope = new Scope();
         await leads(await start(scope, config));
@@ -154,7 +154,7 @@ describe("Servers whose addresses all changed", () => {
   it("find each other again by what they announce, and are noted at their new addresses", async () => {
     const folders = await Promise.all([1, 2, 3].map(() => mkdtemp(join(tmpdir(), "kvorum-move-"))));
     try {
-      const configs = [1, 2, 3].map((number, at) => configOf(number, { dataDir: folders[at] ?? "", bootstrap: number === 1 }));
+      const configs = [1, 2, 3].map((number, at) => createServerConfig(number, { dataDir: folders[at] ?? "", bootstrap: number === 1 }));
       {
         await using cluster = new TestCluster();
         for (const [at, config] of configs.entries()) await cluster.add(at + 1, config);
@@ -162,12 +162,12 @@ describe("Servers whose addresses all changed", () => {
         assert.ok(first !== undefined && second !== undefined && third !== undefined);
         await leads(first);
         for (const node of [second, third]) await first.backend.call("Operator.RaftAddPeer", { address: node.rpcAddress, options: WRITE });
-        await cluster.promoted(3);
+        await cluster.waitForVoters(3);
         await first.backend.call("KV.Apply", { write: { verb: "set", key: "k" as never, value: Buffer.from("1"), flags: 0n }, options: WRITE });
       }
       await using moved = new TestCluster();
       const seed = await moved.add(1, { ...configs[0], rpcBind: "127.0.0.2:0", rpcAdvertise: "127.0.0.2:0" });
-      const join_ = { ...configOf(1).join, retryJoin: [seed.rpcAddress] };
+      const join_ = { ...createServerConfig(1).join, retryJoin: [seed.rpcAddress] };
       for (const number of [2, 3])
         await moved.add(number, { ...configs[number - 1], rpcBind: `127.0.0.${number + 1}:0`, rpcAdvertise: `127.0.0.${number + 1}:0`, join: join_ });
 

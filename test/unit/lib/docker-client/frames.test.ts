@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { FrameReader, framed, unframed } from "../../../../src/lib/docker-client/index.ts";
+import { FrameReader, encodeDockerFrame, stripFrameHeaders } from "../../../../src/lib/docker-client/index.ts";
 
-describe("frames of a Docker stream", () => {
-  const stream = Buffer.concat([framed(1, Buffer.from("out")), framed(2, Buffer.from("")), framed(2, Buffer.from("errors"))]);
+describe("Docker stream frames", () => {
+  const stream = Buffer.concat([encodeDockerFrame(1, Buffer.from("out")), encodeDockerFrame(2, Buffer.from("")), encodeDockerFrame(2, Buffer.from("errors"))]);
 
-  it("are found wherever the stream is cut", () => {
+  it("parses frames across any chunk boundary", () => {
     for (let size = 1; size <= stream.length; size++) {
       const reader = new FrameReader();
       const found: string[] = [];
@@ -16,11 +16,11 @@ describe("frames of a Docker stream", () => {
     }
   });
 
-  it("are refused when they are longer than an engine writes them", () => {
+  it("rejects an oversized frame", () => {
     assert.throws(() => new FrameReader().take(Buffer.from([1, 0, 0, 0, 255, 255, 255, 255])), { code: "internal" });
   });
 
-  it("give the bytes of both streams in order", () => {
-    assert.equal(unframed(stream).toString(), "outerrors");
+  it("concatenates the payloads of both streams in order", () => {
+    assert.equal(stripFrameHeaders(stream).toString(), "outerrors");
   });
 });

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ALLOW_ALL, type Authorizer, authorizerOf, DENY_ALL, nodeIdentityRules, parseRules, serviceIdentityRules } from "../../../../src/model/acl/index.ts";
+import { ALLOW_ALL, type Authorizer, createAuthorizer, DENY_ALL, nodeIdentityRules, parseRules, serviceIdentityRules } from "../../../../src/model/acl/index.ts";
 import { SimRandom } from "../../../sim/engine/random.ts";
 
-const of = (...texts: readonly string[]): ReturnType<typeof authorizerOf> => authorizerOf(texts.map(parseRules), "deny");
+const of = (...texts: readonly string[]): ReturnType<typeof createAuthorizer> => createAuthorizer(texts.map(parseRules), "deny");
 
-describe("an authorizer", () => {
-  it("takes the exact rule, then the longest prefix, then the default", () => {
-    const may = of(
+describe("Authorizer", () => {
+  it("prefers an exact rule, then the longest prefix, then the default policy", () => {
+    const authorizer = of(
       'key_prefix "" { policy = "read" } key_prefix "a/" { policy = "write" } key_prefix "a/b" { policy = "deny" } key "a/b/c" { policy = "write" }',
     );
     const table: readonly (readonly [string, "read" | "write", boolean])[] = [
@@ -18,37 +18,37 @@ describe("an authorizer", () => {
       ["a/b/c", "write", true],
       ["a/b/cd", "read", false],
     ];
-    for (const [key, access, expected] of table) assert.equal(may.allows("key", key, access), expected, `${access} ${key}`);
-    assert.equal(may.allows("node", "n", "read"), false);
-    assert.equal(authorizerOf([], "allow").allows("node", "n", "write"), true);
+    for (const [key, access, expected] of table) assert.equal(authorizer.allows("key", key, access), expected, `${access} ${key}`);
+    assert.equal(authorizer.allows("node", "n", "read"), false);
+    assert.equal(createAuthorizer([], "allow").allows("node", "n", "write"), true);
   });
 
-  it("joins policies: deny beats write, write beats list, list beats read", () => {
-    const may = of('key "a" { policy = "read" } key "b" { policy = "write" }', 'key "a" { policy = "list" } key "b" { policy = "deny" }');
-    assert.equal(may.allows("key", "a", "list"), true);
-    assert.equal(may.allows("key", "b", "read"), false);
+  it("merges policies with the precedence deny, write, list, read", () => {
+    const authorizer = of('key "a" { policy = "read" } key "b" { policy = "write" }', 'key "a" { policy = "list" } key "b" { policy = "deny" }');
+    assert.equal(authorizer.allows("key", "a", "list"), true);
+    assert.equal(authorizer.allows("key", "b", "read"), false);
   });
 
-  it("lets a whole prefix be written only where every rule below it allows that", () => {
-    const may = of('key_prefix "a/" { policy = "write" } key "a/x/secret" { policy = "read" }');
-    assert.equal(may.allowsWriteUnder("a/y"), true);
-    assert.equal(may.allowsWriteUnder("a/x"), false);
-    assert.equal(may.allowsWriteUnder(""), false);
+  it("allows writing a prefix only if every rule under it allows writes", () => {
+    const authorizer = of('key_prefix "a/" { policy = "write" } key "a/x/secret" { policy = "read" }');
+    assert.equal(authorizer.allowsWriteUnder("a/y"), true);
+    assert.equal(authorizer.allowsWriteUnder("a/x"), false);
+    assert.equal(authorizer.allowsWriteUnder(""), false);
     assert.equal(of('key "only" { policy = "write" }').allowsWriteUnder("only"), false);
   });
 
-  it("knows rules for whole resources, snapshots by that of acl", () => {
-    const may = of('operator = "read" acl = "write"');
+  it("applies global rules and requires acl write access for snapshots", () => {
+    const authorizer = of('operator = "read" acl = "write"');
     assert.deepEqual(
-      [may.allowsWhole("operator", "read"), may.allowsWhole("operator", "write"), may.allowsWhole("keyring", "read"), may.allowsSnapshots],
+      [authorizer.allowsGlobal("operator", "read"), authorizer.allowsGlobal("operator", "write"), authorizer.allowsGlobal("keyring", "read"), authorizer.allowsSnapshots],
       [true, false, false, true],
     );
   });
 
-  it("allows programs on hosts where no rule speaks of them, unless the configuration asks for one", () => {
+  it("allows host access without a host rule unless the host policy is enabled", () => {
     const host = (rules: string, needsHost: boolean): readonly boolean[] => {
-      const may = authorizerOf([parseRules(rules)], "deny", { needsHost });
-      return [may.allowsWhole("host", "read"), may.allowsWhole("host", "write")];
+      const authorizer = createAuthorizer([parseRules(rules)], "deny", { needsHost });
+      return [authorizer.allowsGlobal("host", "read"), authorizer.allowsGlobal("host", "write")];
     };
     assert.deepEqual(host('operator = "write"', false), [true, true]);
     assert.deepEqual(host('operator = "write"', true), [false, false]);
@@ -57,11 +57,11 @@ describe("an authorizer", () => {
       assert.deepEqual(host('{"host":"read"}', needsHost), [true, false]);
       assert.deepEqual(host('host = "deny"', needsHost), [false, false]);
     }
-    assert.equal(ALLOW_ALL.allowsWhole("host", "write"), true);
-    assert.equal(DENY_ALL.allowsWhole("host", "read"), false);
+    assert.equal(ALLOW_ALL.allowsGlobal("host", "write"), true);
+    assert.equal(DENY_ALL.allowsGlobal("host", "read"), false);
   });
 
-  it("never allows more when a rule that denies is added", () => {
+  it("never grants more access when a deny rule is added", () => {
     const random = new SimRandom(7);
     const one = <T>(of: readonly T[]): T => of[random.int(of.length)] as T;
     const names = ["", "a", "a/", "a/b", "b"];
@@ -70,54 +70,54 @@ describe("an authorizer", () => {
       const whole = () => `${one(["host", "operator", "keyring", "acl"])} = "${one(accesses)}"`;
       return one([named, whole])();
     };
-    const answers = (may: Authorizer): readonly boolean[] => [
+    const decisions = (authorizer: Authorizer): readonly boolean[] => [
       ...(["key", "service", "node", "event"] as const).flatMap((resource) =>
-        names.flatMap((name) => (["read", "write"] as const).map((access) => may.allows(resource, name, access))),
+        names.flatMap((name) => (["read", "write"] as const).map((access) => authorizer.allows(resource, name, access))),
       ),
       ...(["host", "operator", "keyring", "acl"] as const).flatMap((resource) =>
-        (["read", "write"] as const).map((access) => may.allowsWhole(resource, access)),
+        (["read", "write"] as const).map((access) => authorizer.allowsGlobal(resource, access)),
       ),
-      ...names.flatMap((name) => [may.allowsWriteUnder(name), may.allowsIntentions(name, "read"), may.allowsIntentions(name, "write")]),
+      ...names.flatMap((name) => [authorizer.allowsWriteUnder(name), authorizer.allowsIntentions(name, "read"), authorizer.allowsIntentions(name, "write")]),
     ];
     for (let run = 0; run < 2_000; run++) {
       const rules = Array.from({ length: random.int(5) }, () => policy(["read", "write", "deny"]));
       const denial = policy(["deny"]);
       const [byDefault, needsHost] = [one(["allow", "deny"] as const), one([true, false])];
-      const decided = (texts: readonly string[]) => answers(authorizerOf(texts.map(parseRules), byDefault, { needsHost }));
+      const decided = (texts: readonly string[]) => decisions(createAuthorizer(texts.map(parseRules), byDefault, { needsHost }));
       const before = decided(rules);
       const more = decided([...rules, denial]).findIndex((allowed, at) => allowed && before[at] !== true);
       assert.equal(more, -1, `${denial} allows more beside ${rules.join(" ")}`);
     }
   });
 
-  it("knows what it refused last, and to which token", () => {
-    const may = authorizerOf([parseRules('key "a" { policy = "read" }')], "deny", { accessorId: "7c5a" });
-    may.allows("key", "a", "read");
-    assert.equal(may.lastRefusal, "");
-    may.allows("key", "a", "write");
-    assert.equal(may.lastRefusal, 'key "a": write, token 7c5a');
-    may.allowsWhole("operator", "read");
-    assert.equal(may.lastRefusal, "operator: read, token 7c5a");
+  it("records the last denial and the token's accessor ID", () => {
+    const authorizer = createAuthorizer([parseRules('key "a" { policy = "read" }')], "deny", { accessorId: "7c5a" });
+    authorizer.allows("key", "a", "read");
+    assert.equal(authorizer.lastDenial, "");
+    authorizer.allows("key", "a", "write");
+    assert.equal(authorizer.lastDenial, 'key "a": write, token 7c5a');
+    authorizer.allowsGlobal("operator", "read");
+    assert.equal(authorizer.lastDenial, "operator: read, token 7c5a");
   });
 
-  it("grants what identities stand for", () => {
-    const may = authorizerOf([serviceIdentityRules("web"), nodeIdentityRules("n1")], "deny");
+  it("grants the permissions of service and node identities", () => {
+    const authorizer = createAuthorizer([serviceIdentityRules("web"), nodeIdentityRules("n1")], "deny");
     assert.deepEqual(
-      [may.allows("service", "web", "write"), may.allows("service", "db", "write"), may.allows("service", "db", "read"), may.allows("node", "n1", "write")],
+      [authorizer.allows("service", "web", "write"), authorizer.allows("service", "db", "write"), authorizer.allows("service", "db", "read"), authorizer.allows("node", "n1", "write")],
       [true, false, true, true],
     );
-    assert.equal(may.allowsIntentions("db", "read"), true);
+    assert.equal(authorizer.allowsIntentions("db", "read"), true);
   });
 });
 
 describe("parseRules", () => {
-  it("reads JSON, several bodies of one name, and passes over what it does not know", () => {
+  it("parses JSON and ignores unknown resource types", () => {
     const { named, whole } = parseRules('{"key_prefix":{"a/":{"policy":"read"}},"keys":{"x":{"policy":"odd"}},"keyring":"deny"}');
     assert.deepEqual(named, [{ resource: "key", name: "a/", isPrefix: true, access: "read" }]);
     assert.deepEqual(whole, { keyring: "deny" });
   });
 
-  const refusals: readonly (readonly [rules: string, message: string | RegExp])[] = [
+  const invalidRules: readonly (readonly [rules: string, message: string | RegExp])[] = [
     ['key "a" { policy = "maybe" }', 'Invalid key policy: &acl.KeyRule{Prefix:"a", Policy:"maybe", EnterpriseRule:acl.EnterpriseRule{}}'],
     [
       'service "a" { policy = "list" }',
@@ -128,5 +128,5 @@ describe("parseRules", () => {
     ['operator = "list"', 'Invalid operator policy: "list"'],
     ['key "a" {', /^Failed to parse ACL rules: At /],
   ];
-  for (const [rules, message] of refusals) it(`refuses ${rules}`, () => assert.throws(() => parseRules(rules), { code: "internal", message }));
+  for (const [rules, message] of invalidRules) it(`rejects ${rules}`, () => assert.throws(() => parseRules(rules), { code: "internal", message }));
 });

@@ -3,7 +3,7 @@ import { it } from "node:test";
 import { PrefixTree } from "../../../../src/model/acl/prefix-tree.ts";
 import { SimRandom } from "../../../sim/engine/random.ts";
 
-it("PrefixTree finds the same longest prefix as a search through all of them", () => {
+it("PrefixTree finds the same longest prefix as a linear search", () => {
   for (let seed = 1; seed <= 300; seed++) {
     const random = new SimRandom(seed);
     const word = (): string => Array.from({ length: random.int(7) }, () => random.pick(["a", "b", "/"])).join("");
@@ -13,7 +13,7 @@ it("PrefixTree finds the same longest prefix as a search through all of them", (
     prefixes.sort((a, b) => b.length - a.length);
     for (const name of [...prefixes, ...Array.from({ length: 50 }, word)])
       assert.equal(
-        tree.longest(name),
+        tree.findLongestPrefix(name),
         prefixes.find((prefix) => name.startsWith(prefix)),
         `seed ${seed}, name "${name}"`,
       );

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { translateRules } from "../../../../src/model/acl/index.ts";
 
-describe("rules of the old kind", () => {
-  it("become rules of today, laid out as Consul does", () => {
+describe("translateRules", () => {
+  it("translates legacy rules to the current syntax with Consul's formatting", () => {
     const old = 'key "a" { policy = "read" } # a comment\nservice "x" { policy="write" }\noperator = "read"\nagent "" { policy = "read" }';
-    const today = `key_prefix "a" {
+    const expected = `key_prefix "a" {
   policy = "read"
 }
 
@@ -18,10 +18,10 @@ operator = "read"
 agent_prefix "" {
   policy = "read"
 }`;
-    assert.equal(translateRules(old), today);
+    assert.equal(translateRules(old), expected);
   });
 
-  it("are refused when they cannot be read", () => {
+  it("rejects rules that cannot be parsed", () => {
     assert.throws(() => translateRules('key "" {'), /^KvorumError: Failed to parse ACL rules/);
   });
 });

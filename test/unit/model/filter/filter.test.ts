@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { checkedInstanceRow, compileFilter, FilterCache, FilterFault, type Kind, nodeRow, serviceNodeRow } from "../../../../src/model/filter/index.ts";
-import { maxCached, maxDepth, maxExpressionLength } from "../../../../src/model/filter/limits.ts";
+import { checkedInstanceRow, compileFilter, FilterCache, FilterError, type FilterType, nodeRow, serviceNodeRow } from "../../../../src/model/filter/index.ts";
+import { MAX_CACHED_FILTERS, MAX_FILTER_DEPTH, MAX_EXPRESSION_LENGTH } from "../../../../src/model/filter/limits.ts";
 import { CHECKED, NODES, SERVICES } from "./rows.ts";
 
-/** What Consul 1.8.7 answered to these, given the same rows. */
+/** Results recorded from Consul 1.8.7 with the same rows. */
 const ON_NODES: readonly (readonly [expression: string, nodes: string])[] = [
   ["Node==n1", "n1"],
   ['Node=="n1"', "n1"],
@@ -86,7 +86,7 @@ const ON_CHECKED: readonly (readonly [expression: string, ids: string])[] = [
   ["Node.Meta.zone == y or Service.Tags is empty", "w2 w3"],
 ];
 
-const FAULTS: readonly (readonly [expression: string, reason: string])[] = [
+const ERRORS: readonly (readonly [expression: string, reason: string])[] = [
   ["Node == n1 and", "1:15 (14): no match found, expected: [ \\t\\r\\n]"],
   ['Node == "a\\"b"', '1:9 (8): rule "string": invalid syntax'],
   ['Node == "a\\q"', '1:9 (8): rule "string": invalid syntax'],
@@ -129,7 +129,7 @@ const FAULTS: readonly (readonly [expression: string, reason: string])[] = [
   ['Meta.zone matches "("', 'Failed to compile regular expression "(": error parsing regexp: missing closing ): `(`'],
 ];
 
-const ON_SERVICE_FAULTS: readonly (readonly [expression: string, reason: string])[] = [
+const SERVICE_ERRORS: readonly (readonly [expression: string, reason: string])[] = [
   ["ServiceMeta == prod", 'Invalid match operator "Equal" for selector "ServiceMeta"'],
   ["ServicePort matches 8", 'Invalid match operator "Matches" for selector "ServicePort"'],
   ["ServiceWeights == 1", 'Invalid match operator "Equal" for selector "ServiceWeights"'],
@@ -145,54 +145,54 @@ const ON_SERVICE_FAULTS: readonly (readonly [expression: string, reason: string]
 
 describe("compileFilter", () => {
   for (const [expression, nodes] of ON_NODES) {
-    it(`takes nodes as Consul does: ${expression}`, () =>
+    it(`filters nodes like Consul: ${expression}`, () =>
       assert.equal(
-        kept(expression, nodeRow, NODES, ({ node }) => node),
+        applyFilter(expression, nodeRow, NODES, ({ node }) => node),
         nodes,
       ));
   }
   for (const [expression, ids] of ON_SERVICES) {
-    it(`takes instances as Consul does: ${expression}`, () =>
+    it(`filters instances like Consul: ${expression}`, () =>
       assert.equal(
-        kept(expression, serviceNodeRow, SERVICES, ({ service }) => service.id),
+        applyFilter(expression, serviceNodeRow, SERVICES, ({ service }) => service.id),
         ids,
       ));
   }
   for (const [expression, ids] of ON_CHECKED) {
-    it(`takes instances with checks as Consul does: ${expression}`, () =>
+    it(`filters instances with checks like Consul: ${expression}`, () =>
       assert.equal(
-        kept(expression, checkedInstanceRow, CHECKED, ({ service }) => service.id),
+        applyFilter(expression, checkedInstanceRow, CHECKED, ({ service }) => service.id),
         ids,
       ));
   }
-  for (const [expression, reason] of FAULTS) {
-    it(`says what is wrong in Consul's words: ${expression}`, () => refused(expression, nodeRow, reason));
+  for (const [expression, reason] of ERRORS) {
+    it(`reports Consul's error message: ${expression}`, () => assertRejected(expression, nodeRow, reason));
   }
-  for (const [expression, reason] of ON_SERVICE_FAULTS) {
-    it(`says what does not fit in Consul's words: ${expression}`, () => refused(expression, serviceNodeRow, reason));
+  for (const [expression, reason] of SERVICE_ERRORS) {
+    it(`reports Consul's type error message: ${expression}`, () => assertRejected(expression, serviceNodeRow, reason));
   }
 
-  it("refuses what nests too deeply or is too long, and does so at once", () => {
-    const deep = `${"(".repeat(maxDepth + 1)}Node == a${")".repeat(maxDepth + 1)}`;
+  it("rejects expressions that are too deeply nested or too long", () => {
+    const deep = `${"(".repeat(MAX_FILTER_DEPTH + 1)}Node == a${")".repeat(MAX_FILTER_DEPTH + 1)}`;
 
-    refused(deep, nodeRow, `more than ${maxDepth} levels within one another`);
-    refused(`${"not ".repeat(maxDepth + 2)}Node == a`, nodeRow, `more than ${maxDepth} levels within one another`);
-    refused("(".repeat(50_000), nodeRow, `more than ${maxDepth} levels within one another`);
-    refused(`Node == "${"a".repeat(maxExpressionLength)}"`, nodeRow, `the expression is longer than ${maxExpressionLength} characters`);
+    assertRejected(deep, nodeRow, `the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`);
+    assertRejected(`${"not ".repeat(MAX_FILTER_DEPTH + 2)}Node == a`, nodeRow, `the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`);
+    assertRejected("(".repeat(50_000), nodeRow, `the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`);
+    assertRejected(`Node == "${"a".repeat(MAX_EXPRESSION_LENGTH)}"`, nodeRow, `the expression is longer than ${MAX_EXPRESSION_LENGTH} characters`);
   });
 
-  it("reads the longest chain that it takes", () => {
+  it("parses a chain close to the length limit", () => {
     const chain = `${"Node == n1 or ".repeat(4_000)}Node == n2`;
 
     assert.equal(
-      kept(chain, nodeRow, NODES, ({ node }) => node),
+      applyFilter(chain, nodeRow, NODES, ({ node }) => node),
       "n1 n2",
     );
   });
 });
 
 describe("FilterCache", () => {
-  it("keeps what it compiled, for each kind of row its own, and no more than it may", () => {
+  it("caches filters per row type up to the limit", () => {
     const cache = new FilterCache();
 
     const first = cache.get("Node == n1", nodeRow);
@@ -200,15 +200,15 @@ describe("FilterCache", () => {
     assert.equal(cache.get("", nodeRow), undefined);
     assert.equal(cache.get("Node == n1", nodeRow), first);
     assert.notEqual(cache.get("Node == n1", serviceNodeRow), first);
-    for (let at = 0; at < 2 * maxCached; at++) cache.get(`Node == n${at}`, nodeRow);
-    assert.equal(cache.size, maxCached + 1);
+    for (let at = 0; at < 2 * MAX_CACHED_FILTERS; at++) cache.get(`Node == n${at}`, nodeRow);
+    assert.equal(cache.size, MAX_CACHED_FILTERS + 1);
   });
 });
 
-function kept<T>(expression: string, kind: Kind<T>, rows: readonly T[], name: (row: T) => string): string {
+function applyFilter<T>(expression: string, kind: FilterType<T>, rows: readonly T[], name: (row: T) => string): string {
   return rows.filter(compileFilter(expression, kind)).map(name).join(" ");
 }
 
-function refused<T>(expression: string, kind: Kind<T>, reason: string): void {
-  assert.throws(() => compileFilter(expression, kind), new FilterFault(reason));
+function assertRejected<T>(expression: string, kind: FilterType<T>, reason: string): void {
+  assert.throws(() => compileFilter(expression, kind), new FilterError(reason));
 }

@@ -6,7 +6,7 @@ function node(name: string, meta: CatalogNode["meta"], taggedAddresses?: Catalog
   return { id: "", node: name, address: `10.2.2.${name.slice(1)}`, datacenter: "dc1", taggedAddresses, meta, ...INDEXES };
 }
 
-function service(on: string, given: Partial<ServiceInstance> & Pick<ServiceInstance, "id" | "port">): ServiceInstance {
+function service(on: string, overrides: Partial<ServiceInstance> & Pick<ServiceInstance, "id" | "port">): ServiceInstance {
   return {
     node: on,
     kind: "",
@@ -20,7 +20,7 @@ function service(on: string, given: Partial<ServiceInstance> & Pick<ServiceInsta
     proxy: undefined,
     connect: undefined,
     ...INDEXES,
-    ...given,
+    ...overrides,
   };
 }
 
@@ -30,7 +30,7 @@ function check(on: string, serviceId: string, status: string, serviceTags: reado
   return { node: on, checkId, name: checkId, status, notes: "", output: "", serviceId, serviceName, serviceTags, type: "", definition: undefined, ...INDEXES };
 }
 
-/** What was registered with Consul when its answers were noted. */
+/** The catalog contents when Consul's responses were recorded. */
 export const NODES: readonly CatalogNode[] = [
   node("n1", { zone: "x", rack: "1", "a.b": "dots" }, { lan: "10.2.2.1", wan: "1.2.3.4" }),
   node("n2", { zone: "y" }),

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { SwarmChange, TaskRow } from "../../../../src/model/index.ts";
-import { firstFault } from "./scenario.ts";
+import { runChaosScenario } from "./scenario.ts";
 
-/** `SEEDS=200` tries more of them, `FIRST=24 SEEDS=24` one again. */
+/** Set `SEEDS=200` to run more seeds, or `FIRST=24 SEEDS=24` to replay one. */
 const FIRST = Number(process.env["FIRST"] ?? 1);
 const SEEDS = Number(process.env["SEEDS"] ?? 6);
 
-/** Spoils each change of a task that a condition is true for. */
-function spoil(when: (task: TaskRow) => boolean, how: (task: TaskRow) => readonly TaskRow[]): (changes: readonly SwarmChange[]) => readonly SwarmChange[] {
+/** Corrupts every task change that matches the predicate. */
+function corrupt(when: (task: TaskRow) => boolean, how: (task: TaskRow) => readonly TaskRow[]): (changes: readonly SwarmChange[]) => readonly SwarmChange[] {
   return (changes) =>
     changes.flatMap((change) => {
       if (change.table !== "tasks" || !("put" in change) || !when(change.put as TaskRow)) return [change];
@@ -18,27 +18,27 @@ function spoil(when: (task: TaskRow) => boolean, how: (task: TaskRow) => readonl
 
 const justPlaced = ({ status }: TaskRow): boolean => status.state === "assigned";
 
-const PLANTED = {
+const INJECTED_BUGS = {
   "a task on a node that its constraints leave out": {
-    tamper: spoil(justPlaced, (task) => [{ ...task, nodeId: task.serviceId === "picky" ? "n5" : task.nodeId }]),
+    tamper: corrupt(justPlaced, (task) => [{ ...task, nodeId: task.serviceId === "picky" ? "n5" : task.nodeId }]),
     finds: /disk==ssd does not hold|takes no tasks/,
   },
   "a second task in a slot": {
-    tamper: spoil(
+    tamper: corrupt(
       (task) => justPlaced(task) && task.serviceId === "plain" && task.slot === 2,
       (task) => [task, { ...task, id: `${task.id}x` }],
     ),
     finds: /is to run 2 times|runs twice/,
   },
   "a task that leaves its volume behind": {
-    tamper: spoil(
+    tamper: corrupt(
       (task) => justPlaced(task) && task.serviceId === "db" && task.reason?.by !== "scale",
       (task) => [{ ...task, nodeId: task.nodeId === "n1" ? "n2" : "n1" }],
     ),
     finds: /but its data is on/,
   },
   "a task that is never told to stop": {
-    tamper: spoil(
+    tamper: corrupt(
       ({ desiredState }) => desiredState === "remove",
       () => [],
     ),
@@ -46,20 +46,20 @@ const PLANTED = {
   },
 } as const;
 
-describe("the planners, whatever users and accidents do,", () => {
-  it("keep to constraints, capacities and counts, leave alone what works, and come to rest", { timeout: 300_000 }, async () => {
-    for (let seed = FIRST; seed <= SEEDS; seed++) assert.equal(await firstFault(seed), undefined);
+describe("planners under random operations and faults", () => {
+  it("respects constraints, capacity and replica counts, keeps healthy tasks and converges", { timeout: 300_000 }, async () => {
+    for (let seed = FIRST; seed <= SEEDS; seed++) assert.equal(await runChaosScenario(seed), undefined);
   });
 
-  it("do so when each step is made by another leader", { timeout: 300_000 }, async () => {
-    for (let seed = FIRST; seed < FIRST + SEEDS / 2; seed++) assert.equal(await firstFault(seed, { restless: true }), undefined);
+  it("preserves the invariants when the leader changes at every step", { timeout: 300_000 }, async () => {
+    for (let seed = FIRST; seed < FIRST + SEEDS / 2; seed++) assert.equal(await runChaosScenario(seed, { restless: true }), undefined);
   });
 
-  for (const [name, { tamper, finds }] of Object.entries(PLANTED)) {
-    it(`are seen to fail when there is ${name}`, { timeout: 300_000 }, async () => {
-      let fault: string | undefined;
-      for (let seed = 1; seed <= 5 && fault === undefined; seed++) fault = await firstFault(seed, { tamper });
-      assert.match(fault ?? "none", finds);
+  for (const [name, { tamper, finds }] of Object.entries(INJECTED_BUGS)) {
+    it(`detects an injected bug: ${name}`, { timeout: 300_000 }, async () => {
+      let violation: string | undefined;
+      for (let seed = 1; seed <= 5 && violation === undefined; seed++) violation = await runChaosScenario(seed, { tamper });
+      assert.match(violation ?? "none", finds);
     });
   }
 });

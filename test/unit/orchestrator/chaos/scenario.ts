@@ -1,11 +1,11 @@
 import type { ServiceSpec } from "../../../../src/model/index.ts";
 import { isWanted, REBALANCE_LABEL } from "../../../../src/orchestrator/plan/index.ts";
 import { FakeSwarm, type FakeSwarmOptions, seeded } from "../support/fake-swarm.ts";
-import { Laws } from "./laws.ts";
+import { SchedulerInvariants } from "./invariants.ts";
 import { SlotInvariants } from "./slot-invariants.ts";
 
 const NODES = ["n1", "n2", "n3", "n4", "n5"] as const;
-/** These always have what constraints ask for. */
+/** Nodes that always satisfy the placement constraints. */
 const STABLE = new Set(["n1", "n2"]);
 const SECOND = 1e9;
 const SSD = "node.labels.disk==ssd";
@@ -27,12 +27,15 @@ const SERVICES: Readonly<Record<string, Partial<ServiceSpec>>> = {
 };
 
 interface ScenarioOptions extends Omit<FakeSwarmOptions, "seed"> {
-  /** While there are accidents, each step is made by another leader. */
+  /** Changes the leader at every step while faults are being injected. */
   readonly restless?: boolean;
 }
 
-/** Lets users and accidents loose on a swarm, then leaves it alone. Gives the first law that was broken; `undefined`: none was. */
-export async function firstFault(seed: number, { restless = false, ...options }: ScenarioOptions = {}): Promise<string | undefined> {
+/**
+ * Applies random operations and faults to a swarm, then lets it converge. Returns the first
+ * invariant violation, or `undefined`.
+ */
+export async function runChaosScenario(seed: number, { restless = false, ...options }: ScenarioOptions = {}): Promise<string | undefined> {
   const random = seeded(seed);
   let calm = true;
   const ends = () => (!calm && random.int(2_000) === 0 ? "failed" : undefined);
@@ -42,38 +45,38 @@ export async function firstFault(seed: number, { restless = false, ...options }:
     swarm.addNode(name);
     swarm.setNode(name, { Labels: { disk: "ssd" } });
   }
-  for (const [name, given] of Object.entries(SERVICES)) swarm.addService(name, given);
-  const laws = new Laws();
+  for (const [name, serviceSpec] of Object.entries(SERVICES)) swarm.addService(name, serviceSpec);
+  const invariants = new SchedulerInvariants();
   const slots = new SlotInvariants();
   const touched = new Set<string>();
-  let fault: string | undefined;
+  let violation: string | undefined;
   const check = (): void => {
-    fault ??= laws.broken(swarm.view, touched) ?? slots.check(swarm.view, swarm.nodes.values());
+    violation ??= invariants.findViolation(swarm.view, touched) ?? slots.check(swarm.view, swarm.nodes.values());
     if (restless && !calm) swarm.lead();
   };
   const run = (ms: number): Promise<void> => swarm.run(ms, check);
   await run(3_000);
-  for (let round = 0; round < 3 && fault === undefined; round++) {
+  for (let round = 0; round < 3 && violation === undefined; round++) {
     calm = false;
-    for (let accident = 0; accident < 12 && fault === undefined; accident++) {
-      disturb(swarm, random, touched);
+    for (let step = 0; step < 12 && violation === undefined; step++) {
+      applyRandomEvent(swarm, random, touched);
       await run(100 + random.int(3_000));
     }
     calm = true;
     for (const name of NODES) heal(swarm, name);
     await run(60_000);
-    fault ??= unsettled(swarm);
+    violation ??= findUnconverged(swarm);
     touched.clear();
     const { index } = swarm.view;
     await run(5_000);
-    if (swarm.view.index !== index) fault ??= "the store is written though nothing happens";
+    if (swarm.view.index !== index) violation ??= "the store is written though nothing happens";
   }
-  return fault === undefined ? undefined : `seed ${seed}: ${fault}`;
+  return violation === undefined ? undefined : `seed ${seed}: ${violation}`;
 }
 
 type Random = ReturnType<typeof seeded>;
 
-function disturb(swarm: FakeSwarm, random: Random, touched: Set<string>): void {
+function applyRandomEvent(swarm: FakeSwarm, random: Random, touched: Set<string>): void {
   const node = NODES[random.int(NODES.length)] ?? "n1";
   const service = Object.keys(SERVICES)[random.int(6)] ?? "plain";
   const acts: readonly (readonly [string, () => void])[] = [
@@ -84,8 +87,8 @@ function disturb(swarm: FakeSwarm, random: Random, touched: Set<string>): void {
     ["all", () => swarm.setImage("all", `app:${random.int(100)}`)],
     [node, () => swarm.setNode(node, { Availability: (["drain", "pause", "active"] as const)[random.int(3)] ?? "active" })],
     [node, () => STABLE.has(node) || swarm.setNode(node, { Labels: { disk: random.int(2) === 0 ? "ssd" : "hdd" } })],
-    [node, () => lose(swarm, node, true)],
-    [node, () => lose(swarm, node, false)],
+    [node, () => failNode(swarm, node, true)],
+    [node, () => failNode(swarm, node, false)],
     [node, () => stopAgent(swarm, node)],
     [node, () => heal(swarm, node)],
     ["", () => swarm.lead()],
@@ -95,28 +98,28 @@ function disturb(swarm: FakeSwarm, random: Random, touched: Set<string>): void {
   act();
 }
 
-/** Its power fails, or it is only cut off and works on. */
-function lose(swarm: FakeSwarm, node: string, dead: boolean): void {
+/** Simulates a power failure, or a network partition during which the node keeps running. */
+function failNode(swarm: FakeSwarm, node: string, dead: boolean): void {
   const fake = swarm.nodes.get(node);
   if (dead) fake?.die();
   else if (fake !== undefined) fake.connected = false;
-  swarm.sight(node, "failed");
+  swarm.setMemberStatus(node, "failed");
 }
 
 /** Its agent stops in an orderly way, and its containers keep running. */
 function stopAgent(swarm: FakeSwarm, node: string): void {
   Object.assign(swarm.nodes.get(node) ?? {}, { connected: false });
-  swarm.sight(node, "left");
+  swarm.setMemberStatus(node, "left");
 }
 
 function heal(swarm: FakeSwarm, node: string): void {
   Object.assign(swarm.nodes.get(node) ?? {}, { alive: true, connected: true });
-  swarm.sight(node, "alive");
+  swarm.setMemberStatus(node, "alive");
   swarm.setNode(node, { Availability: "active" });
 }
 
-/** What is not as it is asked for although nothing stands in the way. */
-function unsettled(swarm: FakeSwarm): string | undefined {
+/** Describes the first service that has not converged to its desired state, if any. */
+function findUnconverged(swarm: FakeSwarm): string | undefined {
   const ssds = NODES.filter((name) => swarm.view.nodes.get(name)?.spec.Labels["disk"] === "ssd").length;
   for (const name of Object.keys(SERVICES)) {
     const { spec: wanted, updateStatus } = swarm.service(name);

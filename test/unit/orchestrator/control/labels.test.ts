@@ -10,37 +10,37 @@ const service = (Labels: Readonly<Record<string, string>>, Mode: object = { Repl
   TaskTemplate: { ContainerSpec: { Image: "i" } },
 });
 
-describe("labels that ask Kvorum for something", () => {
+describe("Kvorum service labels", () => {
   for (const [label, value, why] of [
     ["kvorum.schedule", "61 * * * *", /^400 invalid value "61 \* \* \* \*" of label kvorum\.schedule: Cannot read schedule/],
     ["kvorum.schedule.timezone", "Mars/Base", /of label kvorum\.schedule\.timezone: .* in time zone "Mars\/Base"/],
-    ["kvorum.update.deadline", "soon", /it is a duration, such as 30s or 5m$/],
-    ["kvorum.placement", "bin", /it is spread or binpack$/],
-    ["kvorum.update.canary", "one", /it is a number of tasks$/],
+    ["kvorum.update.deadline", "soon", /expected a duration, such as 30s or 5m$/],
+    ["kvorum.placement", "bin", /expected spread or binpack$/],
+    ["kvorum.update.canary", "one", /expected a number of tasks$/],
   ] as const) {
-    it(`are refused with a value that nobody can follow: ${label}=${value}`, async () => {
+    it(`rejects the invalid value ${label}=${value}`, async () => {
       await using swarm = new ApiSwarm();
-      assert.match(await swarm.refusal("POST /services/create", service({ [label]: value }, JOB)), why);
+      assert.match(await swarm.requestError("POST /services/create", service({ [label]: value }, JOB)), why);
     });
   }
 
-  it("are named in a warning where they have no effect", async () => {
+  it("warns about labels that have no effect", async () => {
     await using swarm = new ApiSwarm();
-    const { Warnings } = await swarm.got("POST /services/create", service({ "kvorum.shedule": "@daily", "kvorum.schedule": "@daily", own: "x" }));
+    const { Warnings } = await swarm.requestOk("POST /services/create", service({ "kvorum.shedule": "@daily", "kvorum.schedule": "@daily", own: "x" }));
     assert.deepEqual(Warnings, [
       "Unknown label kvorum.shedule has no effect",
       "Label kvorum.schedule has no effect: only jobs run at set times (--mode replicated-job)",
     ]);
   });
 
-  it("may be written in capitals, and stand no service in the way that has had them before", async () => {
+  it("accepts upper-case values and does not revalidate unchanged labels on update", async () => {
     await using swarm = new ApiSwarm();
-    const { ID } = await swarm.got("POST /services/create", service({ "kvorum.placement": "BinPack" }));
+    const { ID } = await swarm.requestOk("POST /services/create", service({ "kvorum.placement": "BinPack" }));
     const row = swarm.view.services.get(String(ID));
     assert.ok(row !== undefined);
     const { createIndex: _c, modifyIndex: seen, createdAt: _a, updatedAt: _u, ...rest } = row;
     swarm.write([{ table: "services", seen, put: { ...rest, spec: { ...rest.spec, Labels: { "kvorum.placement": "old" } } } }]);
     const version = swarm.view.services.get(String(ID))?.modifyIndex;
-    await swarm.got(`POST /services/x/update?version=${version}`, service({ "kvorum.placement": "old", more: "1" }));
+    await swarm.requestOk(`POST /services/x/update?version=${version}`, service({ "kvorum.placement": "old", more: "1" }));
   });
 });

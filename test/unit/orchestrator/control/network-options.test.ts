@@ -25,17 +25,17 @@ const ACCEPTED: readonly (readonly [object, RegExp])[] = [
 ];
 
 describe("network options", () => {
-  it("are applied, or named in a warning", async () => {
+  it("applies each option or warns that it is ignored", async () => {
     await using swarm = new ApiSwarm();
     swarm.addCluster();
     for (const [index, [fields, expected]] of ACCEPTED.entries()) {
-      const { Warning } = await swarm.got("POST /networks/create", { Name: `n${index}`, Driver: "overlay", ...fields });
+      const { Warning } = await swarm.requestOk("POST /networks/create", { Name: `n${index}`, Driver: "overlay", ...fields });
       assert.match(String(Warning), expected, JSON.stringify(fields));
       await swarm.run(100);
     }
   });
 
-  it("are rejected if the MTU is unusable", async () => {
+  it("rejects an invalid MTU", async () => {
     await using swarm = new ApiSwarm();
     swarm.addCluster();
     const requests = [
@@ -43,22 +43,22 @@ describe("network options", () => {
       { Options: { [MTU]: "1200" }, EnableIPv6: true },
     ];
     for (const fields of requests)
-      assert.match(await swarm.refusal("POST /networks/create", { Name: "a", Driver: "overlay", ...fields }), /^400 .*invalid com/);
+      assert.match(await swarm.requestError("POST /networks/create", { Name: "a", Driver: "overlay", ...fields }), /^400 .*invalid com/);
   });
 });
 
 describe("subnets that contain a node's address", () => {
-  it("are skipped by the pool, and cause a warning when requested", async () => {
+  it("skips them in automatic allocation and warns when one is requested", async () => {
     await using swarm = new ApiSwarm();
     swarm.addCluster();
     const status = { state: "down", message: "", address: "10.0.1.15" } as const;
     const spec = { Labels: {}, Role: "worker", Availability: "active" } as const;
     swarm.write([{ table: "nodes", seen: 0, put: { id: "far", spec, agentName: "far", agentId: "far", description: undefined, status } }]);
-    for (const Name of ["a", "b"]) await swarm.got("POST /networks/create", { Name, Driver: "overlay" });
+    for (const Name of ["a", "b"]) await swarm.requestOk("POST /networks/create", { Name, Driver: "overlay" });
     await swarm.run(100);
     const subnets = [...swarm.view.networks.entries()].flatMap(([, { ipam }]) => ipam.Config.map(({ Subnet }) => Subnet));
     assert.deepEqual(subnets.sort(), ["10.0.0.0/24", "10.0.2.0/24"]);
-    const { Warning } = await swarm.got("POST /networks/create", { Name: "c", Driver: "overlay", ...subnet("10.0.1.0/24") });
+    const { Warning } = await swarm.requestOk("POST /networks/create", { Name: "c", Driver: "overlay", ...subnet("10.0.1.0/24") });
     assert.match(String(Warning), /contains the address 10\.0\.1\.15 of node far/);
   });
 });

@@ -6,8 +6,8 @@ import { ApiSwarm } from "./support.ts";
 
 const SECOND = 1e9;
 
-/** All tasks are on the first two nodes, and two more have joined since. */
-async function lopsided(spec: Partial<ServiceSpec> = {}): Promise<ApiSwarm> {
+/** Creates a swarm with all tasks on two nodes, then adds two empty nodes. */
+async function createUnbalancedSwarm(spec: Partial<ServiceSpec> = {}): Promise<ApiSwarm> {
   const swarm = new ApiSwarm();
   for (const name of ["n1", "n2"]) swarm.addNode(name);
   swarm.addService("web", { Mode: { Replicated: { Replicas: 8 } }, ...spec });
@@ -17,45 +17,45 @@ async function lopsided(spec: Partial<ServiceSpec> = {}): Promise<ApiSwarm> {
   return swarm;
 }
 
-function perNode(swarm: ApiSwarm, service = "web"): readonly number[] {
+function countPerNode(swarm: ApiSwarm, service = "web"): readonly number[] {
   const nodes = swarm.running(service).map((place) => place.split("@")[1]);
   return ["n1", "n2", "n3", "n4"].map((name) => nodes.filter((node) => node === name).length);
 }
 
 describe("rebalancing", () => {
-  it("shows first what it would move, then moves it one by one without a gap if the order is start-first", async () => {
-    await using swarm = await lopsided({ UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: "start-first" } });
-    const plan = (await swarm.got("GET /swarm/rebalance")) as unknown as RebalancePlan;
+  it("previews the moves, then applies them one at a time without downtime under start-first", async () => {
+    await using swarm = await createUnbalancedSwarm({ UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: "start-first" } });
+    const plan = (await swarm.requestOk("GET /swarm/rebalance")) as unknown as RebalancePlan;
     assert.deepEqual(plan.moves.flatMap(({ from, to }) => [from, to]).sort(), ["n1", "n1", "n2", "n2", "n3", "n3", "n4", "n4"]);
-    assert.deepEqual(perNode(swarm), [4, 4, 0, 0]);
-    await swarm.got("POST /swarm/rebalance");
+    assert.deepEqual(countPerNode(swarm), [4, 4, 0, 0]);
+    await swarm.requestOk("POST /swarm/rebalance");
     const seen = new Set<number>();
     await swarm.run(30_000, () => seen.add(swarm.running("web").length));
     assert.equal(Math.min(...seen), 8);
-    assert.deepEqual(perNode(swarm), [2, 2, 2, 2]);
+    assert.deepEqual(countPerNode(swarm), [2, 2, 2, 2]);
     assert.equal(swarm.service("web").rebalanceAt, undefined);
-    assert.deepEqual(((await swarm.got("GET /swarm/rebalance")) as unknown as RebalancePlan).moves, []);
+    assert.deepEqual(((await swarm.requestOk("GET /swarm/rebalance")) as unknown as RebalancePlan).moves, []);
   });
 
-  it("happens by itself where the service wants it, and to no other service", async () => {
-    await using swarm = await lopsided();
+  it("rebalances automatically only the services that opt in", async () => {
+    await using swarm = await createUnbalancedSwarm();
     swarm.addService("auto", { Labels: { [REBALANCE_LABEL]: "auto" }, Mode: { Replicated: { Replicas: 4 } } });
     await swarm.run(1_000);
     swarm.setNode("n3", { Availability: "drain" });
     await swarm.run(2_000);
-    assert.equal(perNode(swarm, "auto")[2], 0);
+    assert.equal(countPerNode(swarm, "auto")[2], 0);
     swarm.setNode("n3", { Availability: "active" });
     await swarm.run(20_000);
-    assert.deepEqual(perNode(swarm, "auto"), [1, 1, 1, 1]);
-    assert.deepEqual(perNode(swarm), [4, 4, 0, 0]);
+    assert.deepEqual(countPerNode(swarm, "auto"), [1, 1, 1, 1]);
+    assert.deepEqual(countPerNode(swarm), [4, 4, 0, 0]);
   });
 
-  it("leaves tasks with data, and those that there may be only one of, where they are", async () => {
+  it("does not move stateful tasks or stop-first singletons", async () => {
     const mount = { Type: "volume", Source: "data", Target: "/data" } as const;
-    await using swarm = await lopsided({ TaskTemplate: { ForceUpdate: 0, ContainerSpec: { Image: "db:1", Mounts: [mount] } } });
+    await using swarm = await createUnbalancedSwarm({ TaskTemplate: { ForceUpdate: 0, ContainerSpec: { Image: "db:1", Mounts: [mount] } } });
     swarm.addService("one");
     await swarm.run(1_000);
-    const { moves, fixed } = (await swarm.got("POST /swarm/rebalance")) as unknown as RebalancePlan;
+    const { moves, fixed } = (await swarm.requestOk("POST /swarm/rebalance")) as unknown as RebalancePlan;
     assert.deepEqual(moves, []);
     assert.deepEqual(fixed, [
       { service: "one", because: "it has one task, and is not updated start-first" },
@@ -63,7 +63,7 @@ describe("rebalancing", () => {
     ]);
   });
 
-  it("keeps to placement preferences", async () => {
+  it("respects placement preferences", async () => {
     await using swarm = new ApiSwarm();
     for (const [name, zone] of Object.entries({ n1: "a", n2: "b", n3: "b", n4: "b" })) {
       swarm.addNode(name);
@@ -72,24 +72,24 @@ describe("rebalancing", () => {
     const Preferences = [{ Spread: { SpreadDescriptor: "node.labels.zone" } }];
     swarm.addService("web", { TaskTemplate: { ForceUpdate: 0, Placement: { Preferences } }, Mode: { Replicated: { Replicas: 6 } } });
     await swarm.run(1_000);
-    await swarm.got("POST /swarm/rebalance");
+    await swarm.requestOk("POST /swarm/rebalance");
     await swarm.run(20_000);
-    assert.deepEqual(perNode(swarm), [3, 1, 1, 1]);
+    assert.deepEqual(countPerNode(swarm), [3, 1, 1, 1]);
   });
 });
 
 describe("POST /services/*/promote", () => {
-  it("lets an update go on after its canaries, and is refused when there is none", async () => {
+  it("resumes an update paused after its canaries, and fails if no update is paused", async () => {
     await using swarm = new ApiSwarm();
     swarm.addNode("n1");
     const UpdateConfig = { Parallelism: 0, MaxFailureRatio: 0, Order: "start-first", Monitor: SECOND } as const;
     swarm.addService("web", { Labels: { [CANARY_LABEL]: "1" }, UpdateConfig, Mode: { Replicated: { Replicas: 3 } } });
     await swarm.run(1_000);
-    assert.match(await swarm.refusal("POST /services/web/promote"), /^400 .*has no update that waits to be promoted$/);
+    assert.match(await swarm.requestError("POST /services/web/promote"), /^400 .*has no update that waits to be promoted$/);
     swarm.setImage("web", "web:2");
     await swarm.run(5_000);
     assert.equal(swarm.images("web").filter((image) => image === "web:2").length, 1);
-    assert.equal((await swarm.ask("POST /services/web/promote")).status, 204);
+    assert.equal((await swarm.request("POST /services/web/promote")).status, 204);
     await swarm.run(5_000);
     assert.deepEqual(swarm.images("web"), ["web:2", "web:2", "web:2"]);
   });

@@ -13,8 +13,8 @@ const MODES: readonly (readonly [name: string, mode: ServiceMode, replicas: stri
 ];
 
 const LOSSES: Readonly<Record<string, (swarm: ApiSwarm) => unknown>> = {
-  "is down": (swarm) => swarm.sight("n2", "failed"),
-  "was removed": (swarm) => swarm.got("DELETE /nodes/n2?force=1"),
+  "is down": (swarm) => swarm.setMemberStatus("n2", "failed"),
+  "was removed": (swarm) => swarm.requestOk("DELETE /nodes/n2?force=1"),
   "has lost its engine": (swarm) => {
     const node = swarm.view.nodes.get("n2") ?? assert.fail();
     const description = { ...(node.description ?? assert.fail()), EngineOutage: "lost", MissingCapabilities: { containers: { reason: "stopped" } } } as const;
@@ -30,33 +30,33 @@ async function start(Mode: ServiceMode): Promise<ApiSwarm> {
   return swarm;
 }
 
-async function replicasOf(swarm: ApiSwarm): Promise<string> {
-  const status = (await swarm.got("GET /services?status=true"))[0]?.["ServiceStatus"];
+async function getReplicaCounts(swarm: ApiSwarm): Promise<string> {
+  const status = (await swarm.requestOk("GET /services?status=true"))[0]?.["ServiceStatus"];
   return `${status?.["RunningTasks"]}/${status?.["DesiredTasks"]}`;
 }
 
-describe("replica counts and why", () => {
+describe("replica counts and the why summary", () => {
   for (const [mode, Mode, replicas, summary] of MODES) {
     for (const [loss, lose] of Object.entries(LOSSES)) {
-      it(`leave out the task of a ${mode} service on a node that ${loss}`, async () => {
+      it(`excludes the task of a ${mode} service on a node that ${loss}`, async () => {
         await using swarm = await start(Mode);
-        assert.equal(await replicasOf(swarm), "2/2");
+        assert.equal(await getReplicaCounts(swarm), "2/2");
         Object.assign(swarm.nodes.get("n2") ?? {}, { connected: false });
         await lose(swarm);
         await swarm.run(500);
-        assert.equal(await replicasOf(swarm), replicas);
-        assert.match(String((await swarm.got("GET /swarm/why?name=app"))["summary"]), summary);
+        assert.equal(await getReplicaCounts(swarm), replicas);
+        assert.match(String((await swarm.requestOk("GET /swarm/why?name=app"))["summary"]), summary);
       });
     }
 
-    it(`count the task of a ${mode} service again when its node returns`, async () => {
+    it(`counts the task of a ${mode} service again when its node returns`, async () => {
       await using swarm = await start(Mode);
-      swarm.sight("n2", "failed");
+      swarm.setMemberStatus("n2", "failed");
       await swarm.run(500);
-      assert.equal(await replicasOf(swarm), replicas);
-      swarm.sight("n2", "alive");
+      assert.equal(await getReplicaCounts(swarm), replicas);
+      swarm.setMemberStatus("n2", "alive");
       await swarm.run(500);
-      assert.equal(await replicasOf(swarm), "2/2");
+      assert.equal(await getReplicaCounts(swarm), "2/2");
     });
   }
 });
@@ -64,12 +64,12 @@ describe("replica counts and why", () => {
 describe("a node that is down", () => {
   it("does not stall the update of a global service, and is updated when it returns", async () => {
     await using swarm = await start({ Global: {} });
-    swarm.sight("n2", "failed");
+    swarm.setMemberStatus("n2", "failed");
     await swarm.run(200);
     swarm.setImage("app", "app:2");
     await swarm.run(6_000);
     assert.equal(swarm.service("app").updateStatus?.state, "completed");
-    swarm.sight("n2", "alive");
+    swarm.setMemberStatus("n2", "alive");
     await swarm.run(1_000);
     assert.deepEqual(swarm.images("app"), ["app:2", "app:2"]);
   });
@@ -79,7 +79,7 @@ describe("a node that is down", () => {
     for (const name of ["n1", "n2"]) swarm.addNode(name);
     swarm.addService("app", { Mode: { GlobalJob: {} }, Labels: { [SCHEDULE_LABEL]: "*/2 * * * * *" } });
     await swarm.run(3_000);
-    swarm.sight("n2", "failed");
+    swarm.setMemberStatus("n2", "failed");
     await swarm.run(2_000);
     assert.equal(swarm.service("app").job?.iteration, 2);
   });

@@ -1,51 +1,51 @@
 import type { EngineResponse } from "../../../../src/model/index.ts";
-import { requestHandler } from "../../../../src/orchestrator/control/index.ts";
+import { createSwarmRequestHandler } from "../../../../src/orchestrator/control/index.ts";
 import { FakeSwarm } from "../support/fake-swarm.ts";
 
-export interface AskOptions {
+export interface ApiRequestOptions {
   readonly version?: string;
   readonly acceptsBytes?: boolean;
   readonly registryAuth?: string;
-  /** The node that is asked. */
+  /** The node that receives the request. */
   readonly node?: string;
-  /** Why published ports are closed on it. */
+  /** The error that the node reports for its published ports. */
   readonly fault?: string;
 }
 
-/** Docker's API on a swarm in memory. */
+/** The Docker API on top of an in-memory swarm. */
 export class ApiSwarm extends FakeSwarm {
   #portFault = "";
-  readonly #handle = requestHandler(this.context, { portFault: () => this.#portFault });
+  readonly #handle = createSwarmRequestHandler(this.context, { portFault: () => this.#portFault });
 
-  /** `line`: `GET /services/web?insertDefaults=true`. */
-  async ask(line: string, body?: unknown, { fault = "", ...more }: AskOptions = {}): Promise<EngineResponse> {
+  /** Sends a request such as `GET /services/web?insertDefaults=true`. */
+  async request(line: string, body?: unknown, { fault = "", ...more }: ApiRequestOptions = {}): Promise<EngineResponse> {
     const [method = "", target = ""] = line.split(/ (.*)/);
     const [path = "", query = ""] = target.split(/\?(.*)/);
     this.#portFault = fault;
     return await this.#handle({ method, path, query, version: "1.41", body, node: "leader", registryAuth: "", ...more });
   }
 
-  /** What a request answers, which has to go well. */
-  async got(line: string, body?: unknown): Promise<Answer> {
-    const { status, body: answer } = await this.ask(line, body);
-    if (status >= 300) throw new Error(`${line}: ${status} ${JSON.stringify(answer)}`);
-    return answer as Answer;
+  /** Sends a request and returns the response body. Throws unless it succeeds. */
+  async requestOk(line: string, body?: unknown): Promise<JsonResponse> {
+    const { status, body: response } = await this.request(line, body);
+    if (status >= 300) throw new Error(`${line}: ${status} ${JSON.stringify(response)}`);
+    return response as JsonResponse;
   }
 
-  /** Status and message of a refusal. */
-  async refusal(line: string, body?: unknown): Promise<string> {
-    const { status, body: answer } = await this.ask(line, body);
-    return `${status} ${(answer as { readonly message?: string } | undefined)?.message}`;
+  /** Sends a request and returns its status and error message. */
+  async requestError(line: string, body?: unknown): Promise<string> {
+    const { status, body: response } = await this.request(line, body);
+    return `${status} ${(response as { readonly message?: string } | undefined)?.message}`;
   }
 }
 
-/** JSON of any shape, as a test looks at it. */
-export interface Answer {
-  readonly [name: string]: Answer & string & number & readonly Answer[];
+/** Loosely typed JSON for assertions. */
+export interface JsonResponse {
+  readonly [name: string]: JsonResponse & string & number & readonly JsonResponse[];
 }
 
-/** The smallest service there is. */
-export const smallest = (name: string, more: object = {}): Readonly<Record<string, unknown>> => ({
+/** Builds a minimal service spec. */
+export const minimalService = (name: string, more: object = {}): Readonly<Record<string, unknown>> => ({
   Name: name,
   TaskTemplate: { ContainerSpec: { Image: "idle:1" } },
   Mode: { Replicated: { Replicas: 0 } },

@@ -4,31 +4,32 @@ import type { Explanation } from "../../../../src/model/index.ts";
 import { ApiSwarm } from "./support.ts";
 
 async function why(swarm: ApiSwarm, query: string): Promise<Explanation> {
-  return (await swarm.got(`GET /swarm/why?${query}`)) as unknown as Explanation;
+  return (await swarm.requestOk(`GET /swarm/why?${query}`)) as unknown as Explanation;
 }
 
 describe("GET /swarm/why", () => {
-  it("says when a job runs next", async () => {
+  it("reports a job's next run time", async () => {
     await using swarm = new ApiSwarm();
     swarm.addNode("n1");
     const TaskTemplate = { ContainerSpec: { Image: "i" } };
-    await swarm.got("POST /services/create", { Name: "tick", Labels: { "kvorum.schedule": "@daily" }, Mode: { ReplicatedJob: {} }, TaskTemplate });
+    await swarm.requestOk("POST /services/create", { Name: "tick", Labels: { "kvorum.schedule": "@daily" }, Mode: { ReplicatedJob: {} }, TaskTemplate });
     assert.match((await why(swarm, "name=tick")).summary, /^0 tasks run, 0 of 1 have completed; the next run begins at \d{4}-\d\d-\d\dT00:00:00Z$/);
   });
 
-  it("says of a service whose port a node cannot open", async () => {
+  it("reports a published port that a node cannot open", async () => {
     await using swarm = new ApiSwarm();
     swarm.addNode("n1");
-    await swarm.got("POST /networks/create", { Name: "ingress", Driver: "overlay", Ingress: true });
+    await swarm.requestOk("POST /networks/create", { Name: "ingress", Driver: "overlay", Ingress: true });
     const EndpointSpec = { Ports: [{ TargetPort: 80, PublishedPort: 8080 }] };
-    await swarm.got("POST /services/create", { Name: "web", EndpointSpec, TaskTemplate: { ContainerSpec: { Image: "i" } } });
+    await swarm.requestOk("POST /services/create", { Name: "web", EndpointSpec, TaskTemplate: { ContainerSpec: { Image: "i" } } });
     await swarm.run(1_000);
-    const { body } = await swarm.ask("GET /swarm/why?name=web", undefined, { fault: "Cannot listen on it" });
+    const { body } = await swarm.request("GET /swarm/why?name=web", undefined, { fault: "Cannot listen on it" });
     assert.equal((body as Explanation).summary, "1 of 1 replica runs; port 8080 is closed on n1: Cannot listen on it");
-    assert.match((body as Explanation).tasks[0]?.text ?? "", /^Runs on n1; the service asks for 1 replica$/); // where else, with one node
+    // With only one node, the placement needs no explanation.
+    assert.match((body as Explanation).tasks[0]?.text ?? "", /^Runs on n1; the service asks for 1 replica$/);
   });
 
-  it("says where a task runs, for what, and on which index that was decided", async () => {
+  it("reports a task's node, the reason for it and the index of the decision", async () => {
     await using swarm = new ApiSwarm();
     for (const name of ["n1", "n2"]) swarm.addNode(name);
     swarm.addService("web", { Mode: { Replicated: { Replicas: 1 } } });
@@ -44,7 +45,7 @@ describe("GET /swarm/why", () => {
     assert.match((await why(swarm, `name=${task?.node}`)).summary, /^The node is ready and takes tasks; 1 task is here$/);
   });
 
-  it("counts the nodes that each filter leaves out, and tells what would make the task fit", async () => {
+  it("counts the nodes excluded by each filter and suggests remedies", async () => {
     await using swarm = new ApiSwarm();
     for (const name of ["n1", "n2", "n3"]) swarm.addNode(name);
     swarm.setNode("n3", { Availability: "drain" });
@@ -69,7 +70,7 @@ describe("GET /swarm/why", () => {
     assert.equal((await why(swarm, "name=web")).summary, "1 of 1 replica runs");
   });
 
-  it("says who or what stopped a task", async () => {
+  it("reports why a task stopped", async () => {
     await using swarm = new ApiSwarm({ behaviour: { ends: ({ serviceId }, ranMs) => (serviceId === "sick" && ranMs > 500 ? "failed" : undefined) } });
     for (const name of ["n1", "n2"]) swarm.addNode(name);
     swarm.addService("web", { Mode: { Replicated: { Replicas: 2 } } });
@@ -84,7 +85,7 @@ describe("GET /swarm/why", () => {
     assert.match(sick?.text ?? "", /^Failed on n[12]: task: non-zero exit \(1\); the restart policy allows no other task$/);
   });
 
-  it("says where a port of a service leads, and why not", async () => {
+  it("reports where a port is routed, or why it is not", async () => {
     await using swarm = new ApiSwarm();
     for (const name of ["n1", "n2"]) swarm.addNode(name);
     const publishing = (PublishedPort: number, PublishMode: "ingress" | "host") =>
@@ -94,14 +95,14 @@ describe("GET /swarm/why", () => {
     swarm.addService("inner");
     await swarm.run(1_000);
     const asked = async (query: string, fault = ""): Promise<Explanation> =>
-      (await swarm.ask(`GET /swarm/why?${query}`, undefined, { node: "n1", fault })).body as Explanation;
+      (await swarm.request(`GET /swarm/why?${query}`, undefined, { node: "n1", fault })).body as Explanation;
 
     const { kind, name, summary, tasks } = await asked("port=8080");
-    assert.deepEqual([kind, name, summary], ["port", "web:8080", "Port 8080 of n1 leads to 2 tasks in turns"]);
+    assert.deepEqual([kind, name, summary], ["port", "web:8080", "Port 8080 of n1 leads to 2 tasks (round-robin)"]);
     assert.match(tasks[0]?.text ?? "", /^Takes connections at .+:\d+ on n[12]$/);
     assert.match(
       (await asked("name=web&port=80", "address in use")).summary,
-      /^Port 8080 is closed on n1: address in use\. Free it, or ask another node: leads to 2 tasks/,
+      /^Port 8080 is closed on n1: address in use\. Free it, or use another node: leads to 2 tasks/,
     );
     assert.equal(
       (await asked("name=own&port=9090")).summary,
@@ -116,14 +117,14 @@ describe("GET /swarm/why", () => {
     assert.equal(none.summary, "Port 8080 of n1 leads nowhere: no task takes connections, and clients wait up to ten seconds for one");
     assert.match(none.tasks[0]?.text ?? "", /^Takes no connections: waits for a node: no suitable node \(2 nodes not available for new tasks\)/);
     assert.deepEqual(none.tasks[0]?.remedies, ["Set n1 or n2 to active again: they take no new tasks"]);
-    assert.equal(await swarm.refusal("GET /swarm/why?port=81"), "404 no service publishes port 81");
-    assert.equal(await swarm.refusal("GET /swarm/why?port=http"), "400 invalid port 'http': it is a number from 1 to 65535");
+    assert.equal(await swarm.requestError("GET /swarm/why?port=81"), "404 no service publishes port 81");
+    assert.equal(await swarm.requestError("GET /swarm/why?port=http"), "400 invalid port 'http': expected a number from 1 to 65535");
   });
 
-  it("refuses names and kinds that there are none of", async () => {
+  it("rejects unknown names and kinds", async () => {
     await using swarm = new ApiSwarm();
-    assert.equal(await swarm.refusal("GET /swarm/why?name=nope"), "404 service, task or node nope not found");
-    assert.equal(await swarm.refusal("GET /swarm/why"), "400 name of a service, task or node is missing");
-    assert.equal(await swarm.refusal("GET /swarm/why?name=x&kind=pod"), "400 invalid kind 'pod': it is service, task or node");
+    assert.equal(await swarm.requestError("GET /swarm/why?name=nope"), "404 service, task or node nope not found");
+    assert.equal(await swarm.requestError("GET /swarm/why"), "400 name of a service, task or node is missing");
+    assert.equal(await swarm.requestError("GET /swarm/why?name=x&kind=pod"), "400 invalid kind 'pod': expected service, task or node");
   });
 });

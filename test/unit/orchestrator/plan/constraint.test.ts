@@ -13,8 +13,8 @@ describe("parseConstraint", () => {
     ["node.labels.a/b==c", { fault: "key 'node.labels.a/b' is invalid" }],
     ["node.labels.a==b@c", { fault: "value 'b@c' is invalid" }],
     ["node.labels.a==", { fault: "value '' is invalid" }],
-    // the first operator of the list counts, not the first in the text
+    // Operators are tried in list order, not by their position in the text.
     ["node.a!=b==c", { fault: "key 'node.a!=b' is invalid" }],
   ];
-  for (const [text, expected] of cases) it(`reads ${JSON.stringify(text)}`, () => assert.deepEqual(parseConstraint(text), expected));
+  for (const [text, expected] of cases) it(`parses ${JSON.stringify(text)}`, () => assert.deepEqual(parseConstraint(text), expected));
 });

@@ -1,34 +1,37 @@
 import type { NodeReport, TaskRow, TaskState, TaskStatus } from "../../../../src/model/index.ts";
 import { hasEnded, isWanted, rank } from "../../../../src/orchestrator/plan/index.ts";
 
-/** How the containers of a node behave. */
+/** Configures how a fake node's containers behave. */
 export interface Behaviour {
-  /** Milliseconds until a task runs, and until it has stopped. */
+  /** Time that a task takes to start and to stop. */
   readonly startMs: number;
   readonly stopMs: number;
-  /** Whether its image is to be had; whether it ever comes up. */
+  /** Whether the image pull succeeds, and whether the task ever starts. */
   prepares(task: TaskRow): boolean;
   starts(task: TaskRow): boolean;
-  /** What becomes of a task that has run for so long; `undefined`: it runs on. */
+  /** Returns how a task exits after running for `ranMs`, or `undefined` if it keeps running. */
   ends(task: TaskRow, ranMs: number): "complete" | "failed" | undefined;
 }
 
-/** By which an engine leads to a port of a container. */
+/** The host port that the fake engine maps to a container port. */
 const ENGINE_PORT = 32_768;
 
 interface Container {
   state: TaskState;
   since: number;
   hasRun?: boolean;
-  /** When it was told to stop. */
+  /** When the container received the stop signal. */
   signalledAt?: number;
 }
 
-/** An agent with its engine: takes up the work it is given, and tells how it goes. */
+/** A fake agent and engine that runs its assigned tasks and reports their status. */
 export class FakeNode {
   readonly id: string;
   alive = true;
-  /** Cut off: its containers run on, but it hears and tells nothing. */
+  /**
+   * When false, the node is partitioned: its containers keep running, but it sends and receives
+   * nothing.
+   */
   connected = true;
   readonly #behaviour: Behaviour;
   readonly #containers = new Map<string, Container>();
@@ -38,18 +41,18 @@ export class FakeNode {
     this.#behaviour = behaviour;
   }
 
-  /** Tasks whose container runs now, whatever the store says. */
+  /** IDs of the tasks whose containers are actually running, regardless of the store. */
   get running(): readonly string[] {
     return this.alive ? [...this.#containers].filter(([, { state }]) => state === "running").map(([id]) => id) : [];
   }
 
-  /** Everything on it stops, as when its power is cut. */
+  /** Stops all containers, simulating a power failure. */
   die(): void {
     this.alive = false;
     for (const container of this.#containers.values()) if (container.state === "running") container.state = "failed";
   }
 
-  /** Does what is due; gives the report, or `undefined` when nothing is new. */
+  /** Advances all tasks and returns a report, or `undefined` if nothing changed. */
   step(tasks: readonly TaskRow[], now: number): NodeReport | undefined {
     const assigned = new Set(tasks.map(({ id }) => id));
     for (const id of this.#containers.keys()) if (!assigned.has(id)) this.#containers.delete(id);

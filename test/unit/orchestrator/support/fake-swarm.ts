@@ -13,28 +13,28 @@ import { type Behaviour, FakeNode } from "./fake-node.ts";
 type Member = ReturnType<OrchestratorContext["members"]>[number];
 
 const STEP_MS = 50;
-const CALM: Behaviour = { startMs: 200, stopMs: 100, prepares: () => true, starts: () => true, ends: () => undefined };
+const DEFAULT_BEHAVIOUR: Behaviour = { startMs: 200, stopMs: 100, prepares: () => true, starts: () => true, ends: () => undefined };
 
 export interface FakeSwarmOptions {
   readonly seed?: number;
   readonly behaviour?: Partial<Behaviour>;
-  /** Plants a fault: what is written in place of what was decided. */
+  /** Injects a bug by rewriting the planned changes before they are written. */
   readonly tamper?: (changes: readonly SwarmChange[]) => readonly SwarmChange[];
 }
 
-/** The controllers on a store in memory, with nodes that only pretend, on a clock that the test turns. */
+/** Runs the controllers against an in-memory store, with fake nodes and a manual clock. */
 export class FakeSwarm implements AsyncDisposable {
   readonly store = new StateStore({ pause: async () => undefined });
   readonly clock = new HandClock();
   readonly nodes = new Map<string, FakeNode>();
-  /** Agents that the leader does not hear, though gossip knows nothing of it yet. */
+  /** Agents that have stopped responding to the leader but that gossip still considers alive. */
   readonly silent = new Set<string>();
   readonly #members = new Map<string, Member>();
   readonly #listeners = new Set<() => void>();
   readonly #random: { int(below: number): number };
-  /** What the leader's parts are given. */
+  /** The context passed to the leader's components. */
   readonly context: OrchestratorContext;
-  /** Those of the present leader. */
+  /** The current leader's controllers. */
   controllers!: Controllers;
   readonly #reports: Reports;
   #behaviour: Behaviour;
@@ -44,9 +44,9 @@ export class FakeSwarm implements AsyncDisposable {
 
   constructor({ seed = 1, behaviour = {}, tamper = (changes) => changes }: FakeSwarmOptions = {}) {
     this.#random = seeded(seed);
-    this.#behaviour = { ...CALM, ...behaviour };
+    this.#behaviour = { ...DEFAULT_BEHAVIOUR, ...behaviour };
     this.#tamper = tamper;
-    this.context = this.#makeContext();
+    this.context = this.#createContext();
     this.#reports = new Reports(this.context);
     this.lead();
   }
@@ -55,7 +55,7 @@ export class FakeSwarm implements AsyncDisposable {
     return this.store.swarm.view();
   }
 
-  /** A new leader begins; the one before ends. */
+  /** Simulates a leader change. */
   lead(): void {
     void this.#term?.[Symbol.asyncDispose]();
     this.#term = new Scope((_name, error) => {
@@ -65,7 +65,7 @@ export class FakeSwarm implements AsyncDisposable {
     this.controllers.start(this.#term);
   }
 
-  /** What the first leader writes: networks get their subnets of it. */
+  /** Writes the cluster row, which provides the address pools for networks. */
   addCluster(orchestration: { readonly TaskHistoryRetentionLimit?: number } = {}, defaultAddressPools: readonly string[] = ["10.0.0.0/8"]): void {
     const spec = {
       Name: "default",
@@ -85,7 +85,7 @@ export class FakeSwarm implements AsyncDisposable {
   addNode(name: string, more: Partial<Omit<NodeRow, "id">> = {}): FakeNode {
     const node = new FakeNode(name, this.#behaviour);
     this.nodes.set(name, node);
-    this.sight(name, "alive");
+    this.setMemberStatus(name, "alive");
     const description = {
       Hostname: name,
       Platform: { Architecture: "x86_64", OS: "linux" },
@@ -98,8 +98,8 @@ export class FakeSwarm implements AsyncDisposable {
     return node;
   }
 
-  /** What gossip says of a node's agent. */
-  sight(name: string, status: Member["status"], more: Partial<Member> = {}): void {
+  /** Sets the gossip status of a node's agent. */
+  setMemberStatus(name: string, status: Member["status"], more: Partial<Member> = {}): void {
     const about = { address: "10.0.0.1:8301", server: false, voter: false, failedForMs: 0, version: "", expect: 0, bootstrap: false };
     this.#members.set(name, { id: asNodeId(name), name, status, ...about, ...more });
     for (const listener of this.#listeners) listener();
@@ -125,7 +125,7 @@ export class FakeSwarm implements AsyncDisposable {
     ]);
   }
 
-  /** As the API does it. */
+  /** Updates a service as the API does. */
   setService(name: string, spec: Partial<ServiceSpec>): void {
     const before = this.service(name);
     this.putService(reviseService(before, { ...before.spec, ...spec }, this.#revision(name)));
@@ -142,7 +142,7 @@ export class FakeSwarm implements AsyncDisposable {
     return { at: this.clock.wall(), listTasks: () => this.tasks(name) };
   }
 
-  /** Gives all tasks of a service another image, such as `web:2`. */
+  /** Changes a service's image, for example to `web:2`. */
   setImage(name: string, image: string): void {
     const { TaskTemplate } = this.service(name).spec;
     this.setService(name, { TaskTemplate: { ...TaskTemplate, ContainerSpec: { ...TaskTemplate.ContainerSpec, Image: image } } });
@@ -166,14 +166,14 @@ export class FakeSwarm implements AsyncDisposable {
     return this.view.tasksOfService(service);
   }
 
-  /** Images of those that run and are to run, sorted. */
+  /** Returns the sorted images of the wanted, running tasks. */
   images(service: string): readonly string[] {
     return this.#running(service)
       .map(({ spec }) => spec.ContainerSpec?.Image ?? "")
       .sort();
   }
 
-  /** `slot@node` of those that run and are to run, sorted. */
+  /** Returns the sorted `slot@node` of the wanted, running tasks. */
   running(service: string): readonly string[] {
     return this.#running(service)
       .map(({ slot, nodeId }) => `${slot}@${nodeId}`)
@@ -195,7 +195,7 @@ export class FakeSwarm implements AsyncDisposable {
     return (result as { readonly value: SwarmWritten }).value;
   }
 
-  /** Lets so much time pass. */
+  /** Advances the simulation by `ms`. */
   async run(ms: number, each?: () => void): Promise<void> {
     for (const end = this.clock.wall() + ms; this.clock.wall() < end; ) {
       this.clock.turn(this.clock.wall() + STEP_MS);
@@ -216,7 +216,7 @@ export class FakeSwarm implements AsyncDisposable {
     if (report !== undefined) await this.#reports.take(report);
   }
 
-  #makeContext(): OrchestratorContext {
+  #createContext(): OrchestratorContext {
     const quiet = (): void => undefined;
     const logger = { named: () => logger, trace: quiet, debug: quiet, info: quiet, warn: quiet, error: quiet };
     const random = {
@@ -224,7 +224,7 @@ export class FakeSwarm implements AsyncDisposable {
       bytes: (count: number) => Uint8Array.from({ length: count }, () => this.#random.int(256)),
     };
     return {
-      // The controllers use the clock and chance alone.
+      // The controllers use only the clock and the random source.
       platform: { clock: this.clock, random } as unknown as Platform,
       logger,
       datacenter: "dc1",
@@ -242,14 +242,14 @@ export class FakeSwarm implements AsyncDisposable {
         this.#listeners.add(listener);
         return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
       },
-      silentServers: () => this.silent,
+      unresponsiveServers: () => this.silent,
       removeServer: async () => undefined,
       leader: () => "leader",
     };
   }
 }
 
-/** Until nothing waits for the loop any more: everything here is done in memory, so a few turns are enough. */
+/** Waits for pending work. Everything is in memory, so a few event-loop ticks are enough. */
 async function settle(): Promise<void> {
   for (let turn = 0; turn < 3; turn++) await new Promise((resolve) => setImmediate(resolve));
 }

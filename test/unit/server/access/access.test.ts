@@ -4,8 +4,8 @@ import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import { type AclRows, type ChangeOf, MANAGEMENT_POLICY_ID, type RequestOf } from "../../../../src/model/index.ts";
 import { Access } from "../../../../src/server/access/access.ts";
 import type { AccessSettings } from "../../../../src/server/access/tokens.ts";
-import { lostNodeTokens } from "../../../../src/server/endpoints/node-tokens.ts";
-import { type Bodies, type CommandType, encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
+import { findOrphanedNodeTokens } from "../../../../src/server/endpoints/node-tokens.ts";
+import { type CommandBodies, type CommandType, encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
 import { READ, WRITE } from "../cluster.ts";
 
 const key = utf8ToByteString;
@@ -30,7 +30,7 @@ class Fixture {
     });
   }
 
-  apply<T extends CommandType>(type: T, body: Bodies[T]): void {
+  apply<T extends CommandType>(type: T, body: CommandBodies[T]): void {
     this.state.apply(this.state.lastIndex + 1, encodeCommand({ type, body }));
   }
 
@@ -60,59 +60,59 @@ class Fixture {
 const denied = { code: "permission-denied", message: "Permission denied" };
 const unknown = { code: "permission-denied", message: "ACL not found" };
 
-describe("access control of a server", () => {
-  it("shows join tokens and the unlock key to those alone who may change the swarm", async () => {
+describe("server ACL enforcement", () => {
+  it("reveals join tokens and the unlock key only with operator:write", async () => {
     const to = new Fixture();
     for (const access of ["read", "write"]) {
       to.policy(access, `operator = "${access}"`);
       to.token(access, { policies: [{ id: access }] });
     }
     const body = { ID: "s", JoinTokens: { Worker: "SWMTKN-w", Manager: "SWMTKN-m" } };
-    const ask = (path: string, token: string) => {
+    const sendRequest = (path: string, token: string) => {
       const request = { method: "GET", path, query: "", version: "1.41", body: undefined, node: "", registryAuth: "" };
       return to.access.call("Swarm.Request", { request, options: { ...WRITE, token } }, () => ({ status: 200, body }));
     };
-    assert.deepEqual(await ask("/swarm", "write"), { status: 200, body });
-    assert.deepEqual(await ask("/swarm", "read"), { status: 200, body: { ID: "s", JoinTokens: { Worker: "<hidden>", Manager: "<hidden>" } } });
-    await ask("/swarm/unlockkey", "write");
-    await assert.rejects(ask("/swarm/unlockkey", "read"), denied);
+    assert.deepEqual(await sendRequest("/swarm", "write"), { status: 200, body });
+    assert.deepEqual(await sendRequest("/swarm", "read"), { status: 200, body: { ID: "s", JoinTokens: { Worker: "<hidden>", Manager: "<hidden>" } } });
+    await sendRequest("/swarm/unlockkey", "write");
+    await assert.rejects(sendRequest("/swarm/unlockkey", "read"), denied);
   });
 
-  describe("and programs on hosts", () => {
+  describe("host rule", () => {
     const to = new Fixture();
     to.policy("no-host", 'operator = "write" event_prefix "" { policy = "write" } host = "deny"');
     to.policy("older", 'operator = "write" event_prefix "" { policy = "write" }');
     for (const name of ["no-host", "older"]) to.token(name, { policies: [{ id: name }] });
-    const refused = { ...denied, detail: "host: write, token accessor of no-host" };
+    const hostDenied = { ...denied, detail: "host: write, token accessor of no-host" };
 
     it("requires the host rule unless the token's policies predate it", () => {
-      assert.throws(() => to.access.checkHost("no-host"), refused);
+      assert.throws(() => to.access.checkHost("no-host"), hostDenied);
       to.access.checkHost("older");
     });
 
     it("hides the manager join token from a token that is denied the host rule", async () => {
       const request = { method: "GET", path: "/swarm", query: "", version: "1.41", body: undefined, node: "", registryAuth: "" };
       const body = { JoinTokens: { Worker: "w", Manager: "m" } };
-      const shown = await to.access.call("Swarm.Request", { request, options: { ...WRITE, token: "no-host" } }, () => ({ status: 200, body }));
-      assert.deepEqual(shown.body, { JoinTokens: { Worker: "w", Manager: "<hidden>" } });
+      const response = await to.access.call("Swarm.Request", { request, options: { ...WRITE, token: "no-host" } }, () => ({ status: 200, body }));
+      assert.deepEqual(response.body, { JoinTokens: { Worker: "w", Manager: "<hidden>" } });
     });
 
-    it("asks it of remote execution, not of other events", async () => {
+    it("requires the host rule for remote exec but not for other events", async () => {
       const fire = (name: string, token: string) =>
         to.access.call("Event.Fire", { name: `consul:event:${name}`, payload: Buffer.from(""), options: { ...WRITE, token } }, () => undefined);
       await fire("deploy", "no-host");
       await fire("_rexec", "older");
-      await assert.rejects(fire("_rexec", "no-host"), refused);
+      await assert.rejects(fire("_rexec", "no-host"), hostDenied);
     });
 
-    it("lets the built-in policy do everything where hosts need a rule", async () => {
+    it("grants host access to the built-in management policy when the host policy is enabled", async () => {
       const strict = new Fixture({ needsHost: true });
       strict.policy(MANAGEMENT_POLICY_ID, 'operator = "write"');
       strict.policy("older", 'operator = "write"');
       strict.token("all", { policies: [{ id: MANAGEMENT_POLICY_ID }] });
       strict.token("older", { policies: [{ id: "older" }] });
-      assert.equal(strict.access.tokens.authorizer("all").allowsWhole("host", "write"), true);
-      assert.equal(strict.access.tokens.authorizer("older").allowsWhole("host", "write"), false);
+      assert.equal(strict.access.tokens.authorizer("all").allowsGlobal("host", "write"), true);
+      assert.equal(strict.access.tokens.authorizer("older").allowsGlobal("host", "write"), false);
     });
   });
 
@@ -129,7 +129,7 @@ describe("access control of a server", () => {
       const closed = new Fixture();
       closed.token("legacy", { legacyType: "client", legacyRules: rules("write") });
       assert.equal(await closed.put("r/1", "legacy"), true);
-      assert.equal(closed.access.tokens.authorizer("legacy").allowsWhole("operator", "write"), true);
+      assert.equal(closed.access.tokens.authorizer("legacy").allowsGlobal("operator", "write"), true);
       await assert.rejects(closed.put("s/1", "legacy"), denied);
     });
 
@@ -140,7 +140,7 @@ describe("access control of a server", () => {
     for (const name of ["é/a", "日本"]) assert.throws(() => to.get(name, "t"), denied, name);
   });
 
-  it("lets a token do what its policies, and those of its roles, allow", async () => {
+  it("grants a token the permissions of its policies and roles", async () => {
     const to = new Fixture();
     to.apply("kv.write", { verb: "set", key: key("a/1"), value: Buffer.from("one"), flags: 0n });
     to.policy("reads-a", 'key_prefix "a/" { policy = "read" }');
@@ -155,7 +155,7 @@ describe("access control of a server", () => {
     assert.throws(() => to.get("a/1", "nobody's"), unknown);
   });
 
-  it("follows changes of a policy at once, and ends with the token's time", () => {
+  it("applies policy changes immediately and rejects an expired token", () => {
     const to = new Fixture();
     to.policy("p", 'key_prefix "" { policy = "read" }');
     to.token("secret", { policies: [{ id: "p" }], expiresAt: 2000 });
@@ -166,14 +166,14 @@ describe("access control of a server", () => {
     assert.throws(() => to.get("a", "secret"), unknown);
   });
 
-  it("takes a policy for another datacenter as none", () => {
+  it("ignores a policy that is scoped to another datacenter", () => {
     const to = new Fixture();
     to.policy("p", 'key_prefix "" { policy = "read" }', ["dc2"]);
     to.token("secret", { policies: [{ id: "p" }] });
     assert.throws(() => to.get("a", "secret"), denied);
   });
 
-  it("shows of lists what may be read", () => {
+  it("filters lists by read access", () => {
     const to = new Fixture();
     for (const name of ["a", "b"]) to.apply("kv.write", { verb: "set", key: key(name), value: Buffer.from(name), flags: 0n });
     to.policy("p", 'key "a" { policy = "read" }');
@@ -182,7 +182,7 @@ describe("access control of a server", () => {
     assert.deepEqual(to.access.guard("KV.Keys", request, (watch) => to.state.kv.keys(key(""), key(""), watch))().value, ["a"]);
   });
 
-  it("lets the owner of a service name its node again as it is, and not change it", async () => {
+  it("lets a service owner re-register an unchanged node but not modify it", async () => {
     const to = new Fixture();
     const service = { ...SERVICE, weights: { passing: 1, warning: 1 }, enableTagOverride: false, proxy: undefined, connect: undefined };
     to.apply("catalog.register", { ...REGISTRATION, service: undefined, checks: [] });
@@ -196,7 +196,7 @@ describe("access control of a server", () => {
     await assert.rejects(register("10.0.0.2"), denied);
   });
 
-  it("lets an agent register the tasks of its own node, by its node identity alone, and lose its token only with the node", async () => {
+  it("lets a node identity register its node's tasks, and orphans the token when the node is removed", async () => {
     const to = new Fixture();
     const task = {
       id: "t1",
@@ -212,7 +212,7 @@ describe("access control of a server", () => {
     };
     const node = { id: "id1", agentName: "n1", agentId: "a1", spec: { Role: "worker", Availability: "active" }, status: { state: "ready", address: "" } };
     const puts = [{ table: "nodes", seen: 0, put: node } as const, { table: "tasks", seen: 0, put: task } as const];
-    to.apply("swarm.write", { changes: puts as unknown as Bodies["swarm.write"]["changes"], whole: true, at: 0 });
+    to.apply("swarm.write", { changes: puts as unknown as CommandBodies["swarm.write"]["changes"], whole: true, at: 0 });
     to.apply("catalog.register", { ...REGISTRATION, service: undefined, checks: [] });
     to.token("secret", { nodeIdentities: [{ nodeName: "n1", datacenter: "dc1" }], swarmNode: "id1" });
     const register = (id: string, name: string): Promise<unknown> => {
@@ -227,12 +227,12 @@ describe("access control of a server", () => {
     await assert.rejects(register("t1", "db"), denied);
     await assert.rejects(register("web", "web"), denied);
 
-    assert.deepEqual(lostNodeTokens(to.state), []);
+    assert.deepEqual(findOrphanedNodeTokens(to.state), []);
     to.apply("swarm.write", { changes: [{ table: "nodes", seen: undefined, delete: "id1" }], whole: true, at: 0 });
-    assert.equal(lostNodeTokens(to.state).length, 1);
+    assert.equal(findOrphanedNodeTokens(to.state).length, 1);
   });
 
-  it("names the writes of a transaction that are refused, and leaves out reads", async () => {
+  it("reports the denied writes of a transaction but not its reads", async () => {
     const to = new Fixture();
     to.policy("p", 'key "a" { policy = "write" }');
     to.token("secret", { policies: [{ id: "p" }] });

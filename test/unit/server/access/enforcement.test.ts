@@ -5,7 +5,7 @@ import { realPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
 import { until } from "../../../support/until.ts";
-import { configOf, WRITE } from "../cluster.ts";
+import { createServerConfig, WRITE } from "../cluster.ts";
 
 const ROOT = "00000000-0000-4000-8000-0000000000aa";
 
@@ -31,7 +31,7 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
   }
 
   before(async () => {
-    const base = configOf(1);
+    const base = createServerConfig(1);
     const acl = { enabled: true, defaultPolicy: "deny", enableKeyListPolicy: true, journalValues: false } as const;
     const access = { ...base.access, ...acl, tokens: { ...base.access.tokens, master: ROOT } };
     const config = { ...base, bootstrap: true, access, http: { ...base.http, listen: ["127.0.0.1:0"] } };
@@ -97,7 +97,7 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
     assert.doesNotMatch(text, /Value/);
   });
 
-  describe("and a token that is denied the host rule", () => {
+  describe("with a token that is denied the host rule", () => {
     const service = (Name: string, container: object, task: object = {}) => ({
       Name,
       TaskTemplate: { ContainerSpec: { Image: "nginx", ...container }, ...task },
@@ -117,19 +117,19 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
       token = await createToken("no-host", 'operator = "write" host = "deny"');
     });
 
-    for (const [index, [what, specOf]] of Object.entries(specs).entries())
+    for (const [index, [what, buildSpec]] of Object.entries(specs).entries())
       it(`denies creating, updating to and rolling back to ${what}, however the service is named`, async () => {
         const name = `web${index}`;
         const update = async (target: string, spec: object, query = ""): Promise<number> => {
           const { Version } = await inspect(`services/${name}`);
           return (await call("POST", `engine/services/${target}/update?version=${Version.Index}${query}`, token, spec)).status;
         };
-        assert.equal((await call("POST", "engine/services/create", token, specOf(name))).status, 403);
-        const { ID } = await manage<{ ID: string }>("POST", "engine/services/create", specOf(name));
+        assert.equal((await call("POST", "engine/services/create", token, buildSpec(name))).status, 403);
+        const { ID } = await manage<{ ID: string }>("POST", "engine/services/create", buildSpec(name));
         assert.equal(await update(name, service(name, {})), 200);
         const escaped = (text: string): string => `%${text.charCodeAt(0).toString(16)}${text.slice(1)}`;
         for (const target of [name, ID, ID.slice(0, 12)].flatMap((each) => [each, escaped(each)])) {
-          assert.equal(await update(target, specOf(name)), 403, target);
+          assert.equal(await update(target, buildSpec(name)), 403, target);
           assert.equal(await update(target, service(name, {}), "&rollback=previous"), 403, target);
         }
       });

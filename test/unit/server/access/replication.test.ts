@@ -31,7 +31,7 @@ function storeWith(changes: readonly ChangeOf<AclRows>[]): StateStore {
 }
 
 describe("AclReplicator", () => {
-  it("makes policies and global tokens those of the primary datacenter, and leaves local tokens alone", async () => {
+  it("replicates policies and global tokens from the primary datacenter and preserves local tokens", async () => {
     const primary = storeWith([policy("p"), token("global"), token("theirs", true)]);
     const state = storeWith([token("old"), token("ours", true)]);
     const call = async (_method: string, request: RequestOf<"Acl.Read">, onCancel: (cancel: () => void) => void): Promise<unknown> => {
@@ -50,7 +50,7 @@ describe("AclReplicator", () => {
     replicator.start(term);
 
     const tokens = (): readonly string[] => state.acl.list("aclTokens").value.map(({ id }) => id);
-    await until("it is copied", () => tokens().includes("global") && state.acl.get("aclPolicies", "p").value !== undefined);
+    await until("the policy and the global token are replicated", () => tokens().includes("global") && state.acl.get("aclPolicies", "p").value !== undefined);
     assert.deepEqual(tokens(), ["global", "ours"]);
     assert.deepEqual([replicator.status.source, replicator.status.running, replicator.status.lastError], ["dc1", true, 0]);
     const deletes = (id: string): boolean => deletesInPrimary(context, { table: "aclTokens", id, options: WRITE });

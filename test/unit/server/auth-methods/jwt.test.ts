@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { describe, it, type TestContext } from "node:test";
 import { CompactSign } from "jose";
 import { RealWebClient } from "../../../../src/lib/platform/web-client.ts";
-import { authMethods } from "../../../../src/server/auth-methods/index.ts";
+import { createAuthMethods } from "../../../../src/server/auth-methods/index.ts";
 
 const NOW = 1_800_000_000;
 const RSA = generateKeyPairSync("rsa", { modulusLength: 2048 });
@@ -29,7 +29,7 @@ function sign(
 
 function setUp() {
   const clock = { seconds: NOW, wall: () => (clock.seconds * 1_000) as never };
-  const methods = authMethods(clock, new RealWebClient());
+  const methods = createAuthMethods(clock, new RealWebClient());
   const login = async (config: Record<string, unknown>, token: string | Promise<string>) => methods.authenticate({ type: "jwt", config }, await token);
   const check = async (config: Record<string, unknown>, offline = false) => methods.check({ type: "jwt", config }, { offline });
   return { clock, login, check };

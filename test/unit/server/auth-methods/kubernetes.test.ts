@@ -13,7 +13,7 @@ const REVIEWS: Readonly<Record<string, object>> = {
   person: { authenticated: true, user: { username: "bob" } },
 };
 
-describe("logging in by a Kubernetes service account", () => {
+describe("Kubernetes auth method", () => {
   const server = createServer({ cert: SERVER_CERT, key: SERVER_KEY }, (request, response) => {
     void text(request).then((body) => {
       const { spec } = JSON.parse(body) as { readonly spec: { readonly token: string } };
@@ -29,11 +29,11 @@ describe("logging in by a Kubernetes service account", () => {
       token,
     );
 
-  it("takes the account from the cluster's review of the token", async () => {
+  it("returns the service account from the TokenReview response", async () => {
     assert.deepEqual(await login("pod"), { namespace: "shop", name: "web", uid: "u1" });
   });
 
-  it("refuses an unknown token, a user who is no service account, and a cluster of another authority", async () => {
+  it("rejects an unknown token, a regular user and a cluster with an untrusted CA", async () => {
     for (const token of ["unknown", "person"]) await assert.rejects(login(token), /does not know this service account/);
     await assert.rejects(login("pod", PAST_CERT), /certificate/);
   });

@@ -1,23 +1,23 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Bench, check, done, node, service } from "./harness.ts";
+import { StoreHarness, check, assertDone, node, service } from "./harness.ts";
 
 const A = "aaaa1111-bbbb-2222-cccc-333344445555";
 const B = "bbbb1111-bbbb-2222-cccc-333344445555";
 const of = (name: string, connect = false) => ({ service: name, connect, tags: [], nodeMeta: {} });
 
-describe("registering (Consul api-docs, catalog)", () => {
-  it("moves no index when nothing is new: node, service", () => {
-    const bench = new Bench();
+describe("catalog registration", () => {
+  it("advances no index when the node and service are unchanged", () => {
+    const bench = new StoreHarness();
     const registration = { node: node("n1", { meta: { a: "b" } }), skipNodeUpdate: false, service: service("web", { tags: ["x"] }), checks: [] };
-    done(bench.run("catalog.register", registration));
+    assertDone(bench.run("catalog.register", registration));
     const hash = bench.store.stateHash();
-    done(bench.run("catalog.register", registration));
+    assertDone(bench.run("catalog.register", registration));
     assert.equal(bench.store.stateHash(), hash);
   });
 
-  it("moves the shown index of all checks when a check is as it was, and nothing else (seen on 1.8.7)", () => {
-    const bench = new Bench();
+  it("advances only the reported checks index for an unchanged check, like Consul 1.8.7", () => {
+    const bench = new StoreHarness();
     bench.node("n1");
     bench.service("web");
     bench.check("c", { serviceId: "web" });
@@ -32,18 +32,18 @@ describe("registering (Consul api-docs, catalog)", () => {
     assert.equal(health.node("n1").shown, bench.index);
   });
 
-  it("takes the node's data anew unless told to skip it", () => {
-    const bench = new Bench();
+  it("updates the node unless skipNodeUpdate is set", () => {
+    const bench = new StoreHarness();
     bench.node("n1", { id: A, address: "1.1.1.1" });
-    done(bench.run("catalog.register", { node: node("n1", { address: "2.2.2.2" }), skipNodeUpdate: true, service: undefined, checks: [] }));
+    assertDone(bench.run("catalog.register", { node: node("n1", { address: "2.2.2.2" }), skipNodeUpdate: true, service: undefined, checks: [] }));
     assert.equal(bench.store.catalog.node("N1").value?.address, "1.1.1.1");
-    done(bench.run("catalog.register", { node: node("n1", { address: "2.2.2.2" }), skipNodeUpdate: false, service: undefined, checks: [] }));
+    assertDone(bench.run("catalog.register", { node: node("n1", { address: "2.2.2.2" }), skipNodeUpdate: false, service: undefined, checks: [] }));
     assert.deepEqual([bench.store.catalog.node("n1").value?.address, bench.store.catalog.node("n1").value?.id], ["2.2.2.2", ""]);
     assert.equal(bench.store.catalog.nodeServices(A).value, undefined);
   });
 
-  it("renames a node by its id: what belonged to the old name goes", () => {
-    const bench = new Bench();
+  it("renames a node by ID and deletes everything under the old name", () => {
+    const bench = new StoreHarness();
     bench.node("old", { id: A });
     bench.service("web", { node: "old" });
     bench.node("new", { id: A });
@@ -56,18 +56,18 @@ describe("registering (Consul api-docs, catalog)", () => {
   });
 
   for (const { say, health, id, refused } of [
-    { say: "a living node's name", health: "passing", id: A, refused: true },
+    { say: "a live node's name", health: "passing", id: A, refused: true },
     { say: "a dead node's name", health: "critical", id: A, refused: false },
     { say: "the name of a node without serfHealth", health: undefined, id: A, refused: false },
-    { say: "the name of a living node that has no id", health: "passing", id: "", refused: false },
+    { say: "the name of a live node without an ID", health: "passing", id: "", refused: false },
   ]) {
-    it(`${refused ? "refuses" : "gives"} ${say} to another id`, () => {
-      const bench = new Bench();
+    it(`${refused ? "rejects" : "allows"} giving ${say} to another ID`, () => {
+      const bench = new StoreHarness();
       bench.node("n1", { id });
       if (health !== undefined) bench.check("serfHealth", { status: health });
       const before = bench.store.stateHash();
       const outcome = bench.run("catalog.register", { node: node("N1", { id: B }), skipNodeUpdate: false, service: undefined, checks: [] });
-      if (!refused) done(outcome);
+      if (!refused) assertDone(outcome);
       else {
         const message = `failed inserting node: Error while renaming Node ID: "${B}": Node name N1 is reserved by node ${A} with name n1 (10.0.0.1)`;
         assert.deepEqual(outcome, { kind: "refused", message });
@@ -78,7 +78,7 @@ describe("registering (Consul api-docs, catalog)", () => {
 
   for (const { say, registration, ...refusal } of [
     {
-      say: "a service without id",
+      say: "a service without an ID",
       registration: { service: service("") },
       message: "failed inserting service: failed inserting service: object missing primary index",
     },
@@ -89,68 +89,68 @@ describe("registering (Consul api-docs, catalog)", () => {
       code: "unknown-service",
     },
     {
-      say: "a check without id",
+      say: "a check without an ID",
       registration: { checks: [check("")] },
       message: 'failed inserting check: failed inserting check: object missing primary index on node "n1"',
     },
     { say: "a check of another node", registration: { checks: [check("c", { node: "n2" })] }, message: 'check node "n2" does not match node "n1"' },
   ]) {
-    it(`refuses ${say}, in Consul's words, and undoes the rest`, () => {
-      const bench = new Bench();
+    it(`rejects ${say} with Consul's message and rolls back`, () => {
+      const bench = new StoreHarness();
       const before = bench.store.stateHash();
-      const given = { node: node("n1"), skipNodeUpdate: false, service: service("web"), checks: [], ...registration };
-      assert.deepEqual(bench.run("catalog.register", given), { kind: "refused", ...refusal });
+      const input = { node: node("n1"), skipNodeUpdate: false, service: service("web"), checks: [], ...registration };
+      assert.deepEqual(bench.run("catalog.register", input), { kind: "refused", ...refusal });
       assert.equal(bench.store.stateHash(), before);
     });
   }
 
-  it("gives a check the name and tags that its service has then; they do not follow the service", () => {
-    const bench = new Bench();
+  it("copies the service's name and tags to a check at registration and does not update them later", () => {
+    const bench = new StoreHarness();
     bench.node();
     bench.service("s", { service: "db", tags: ["x"] });
     bench.check("c", { serviceId: "s", status: "" });
     bench.service("s", { service: "db", tags: ["y"] });
-    const [made] = bench.store.health.checks("DB", {}).value;
-    assert.deepEqual([made?.serviceName, made?.serviceTags, made?.status], ["db", ["x"], "critical"]);
+    const [stored] = bench.store.health.checks("DB", {}).value;
+    assert.deepEqual([stored?.serviceName, stored?.serviceTags, stored?.status], ["db", ["x"], "critical"]);
   });
 });
 
-describe("indexes of services (Consul 1.8.7, asked)", () => {
-  function three(): Bench {
-    const bench = new Bench();
+describe("service indexes (compared with Consul 1.8.7)", () => {
+  function createThreeNodes(): StoreHarness {
+    const bench = new StoreHarness();
     for (const name of ["n1", "n2", "n3"]) bench.node(name); // 1 to 3
     bench.service("w1", { service: "web" }); // 4
     bench.service("w1", { service: "web", node: "n2" }); // 5
     bench.service("d1", { service: "db", node: "n3" }); // 6
     return bench;
   }
-  const index = (bench: Bench, name: string): number => {
+  const index = (bench: StoreHarness, name: string): number => {
     const [asked, checked] = [bench.store.catalog.serviceNodes(of(name)), bench.store.health.serviceNodes(of(name)).index];
     assert.equal(asked.shown, checked);
     return checked;
   };
 
-  it("is the service's own while it has instances, and the catalog's before anything ever vanished", () => {
-    const bench = three();
+  it("uses the service's own index, or the catalog's for an unknown service before any removal", () => {
+    const bench = createThreeNodes();
     bench.node("n4");
     assert.deepEqual([index(bench, "web"), index(bench, "db"), index(bench, "none")], [5, 6, 7]);
   });
 
-  it("moves with one instance gone; when the last goes it is the last extinction's, and keeps growing with others'", () => {
-    const bench = three();
-    const gone = (nodeName: string, serviceId: string) => done(bench.run("catalog.deregister", { node: nodeName, serviceId, checkId: "" }));
-    gone("n1", "w1"); // 7
+  it("advances when an instance is removed, and follows the last service removal once none is left", () => {
+    const bench = createThreeNodes();
+    const deregister = (nodeName: string, serviceId: string) => assertDone(bench.run("catalog.deregister", { node: nodeName, serviceId, checkId: "" }));
+    deregister("n1", "w1"); // 7
     assert.deepEqual([index(bench, "web"), index(bench, "db")], [7, 6]);
-    gone("n2", "w1"); // 8
+    deregister("n2", "w1"); // 8
     assert.deepEqual([index(bench, "web"), index(bench, "db"), index(bench, "none")], [8, 6, 8]);
-    gone("n3", "d1"); // 9
+    deregister("n3", "d1"); // 9
     assert.deepEqual([index(bench, "web"), index(bench, "db")], [9, 9]);
     bench.service("w1", { service: "web" }); // 10
     assert.deepEqual([index(bench, "web"), index(bench, "none")], [10, 9]);
   });
 
-  it("moves for all services of a node with a check of the node, and for one with its own check", () => {
-    const bench = three();
+  it("advances for all of a node's services on a node check, and for one service on its own check", () => {
+    const bench = createThreeNodes();
     bench.service("x", { node: "n2" }); // 7
     bench.check("node-check", { node: "n2" }); // 8
     assert.deepEqual([index(bench, "web"), index(bench, "x"), index(bench, "db")], [8, 8, 6]);
@@ -158,26 +158,26 @@ describe("indexes of services (Consul 1.8.7, asked)", () => {
     assert.deepEqual([index(bench, "web"), index(bench, "x")], [8, 9]);
     assert.equal(bench.store.catalog.services({}).index, 7);
     assert.equal(bench.store.health.state("any", {}).index, 9);
-    done(bench.run("catalog.deregister", { node: "n2", serviceId: "", checkId: "node-check" })); // 10
+    assertDone(bench.run("catalog.deregister", { node: "n2", serviceId: "", checkId: "node-check" })); // 10
     assert.deepEqual([index(bench, "web"), index(bench, "x")], [10, 10]);
   });
 
-  it("moves for the old name when an instance takes another (1.8.7 forgets that)", () => {
-    const bench = three();
+  it("advances for the old name when an instance is renamed, unlike Consul 1.8.7", () => {
+    const bench = createThreeNodes();
     bench.service("w1", { service: "web2" }); // 7
     assert.deepEqual([index(bench, "web"), index(bench, "web2")], [7, 7]);
     bench.service("w1", { service: "web3", node: "n2" }); // 8
     assert.deepEqual([index(bench, "web"), bench.store.catalog.serviceNodes(of("web")).value], [8, []]);
   });
 
-  it("is 1 for a node that is not there, and shown as the catalog's for one that is", () => {
-    const bench = three();
+  it("reports 1 for a missing node and the catalog's index for an existing one", () => {
+    const bench = createThreeNodes();
     assert.deepEqual(bench.store.catalog.nodeServices("no"), { index: 1, value: undefined });
     assert.equal(bench.store.catalog.nodeServices("n1").shown, 6);
   });
 
-  it("is compared as a node's own, so that other nodes wake nobody", () => {
-    const bench = three();
+  it("does not advance a node's index when other nodes change", () => {
+    const bench = createThreeNodes();
     const { catalog, health, dump } = bench.store;
     const own = () => [catalog.nodeServices("n1").index, health.node("n1").index, dump.node("n1").index];
     const before = own();
@@ -190,18 +190,18 @@ describe("indexes of services (Consul 1.8.7, asked)", () => {
     assert.deepEqual(own(), [bench.index - 1, bench.index, bench.index]);
   });
 
-  it("never falls for a node that goes and comes again", () => {
-    const bench = three();
+  it("never decreases when a node is removed and registered again", () => {
+    const bench = createThreeNodes();
     bench.check("c");
     const seen = bench.store.health.node("n1").index;
-    done(bench.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "" }));
-    const gone = bench.store.health.node("n1").index;
+    assertDone(bench.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "" }));
+    const deregister = bench.store.health.node("n1").index;
     bench.node("n1");
-    assert.ok(gone > seen && bench.store.health.node("n1").index >= gone);
+    assert.ok(deregister > seen && bench.store.health.node("n1").index >= deregister);
   });
 
-  it("of checks in a state, or of a service, is not moved by others, though the table's is shown", () => {
-    const bench = three();
+  it("ignores unrelated checks for status and service queries but reports the table's index", () => {
+    const bench = createThreeNodes();
     bench.check("bad", { status: "critical" });
     const critical = bench.store.health.state("critical", {});
     const ofWeb = bench.store.health.checks("web", {});
@@ -215,8 +215,8 @@ describe("indexes of services (Consul 1.8.7, asked)", () => {
 });
 
 describe("lookups", () => {
-  it("finds services by name and tags in any case, by node meta, in order of node and id", () => {
-    const bench = new Bench();
+  it("finds services by case-insensitive name and tags and by node metadata, ordered by node and ID", () => {
+    const bench = new StoreHarness();
     bench.node("b", { meta: { rack: "1" } });
     bench.node("A");
     bench.service("2", { node: "b", service: "Web", tags: ["X", "y"] });
@@ -235,8 +235,8 @@ describe("lookups", () => {
     );
   });
 
-  it("finds what speaks Connect for a service: native instances and proxies", () => {
-    const bench = new Bench();
+  it("finds native Connect instances and proxies for a service", () => {
+    const bench = new StoreHarness();
     bench.node();
     bench.service("db");
     bench.service("db-proxy", { kind: "connect-proxy", proxy: { DestinationServiceName: "db" } });
@@ -248,15 +248,15 @@ describe("lookups", () => {
     assert.equal(
       bench.wakes(
         (watch) => bench.store.catalog.serviceNodes(of("db", true), watch),
-        () => done(bench.run("catalog.deregister", { node: "n1", serviceId: "db-proxy", checkId: "" })),
+        () => assertDone(bench.run("catalog.deregister", { node: "n1", serviceId: "db-proxy", checkId: "" })),
       ),
       true,
     );
     assert.deepEqual(found("db"), []);
   });
 
-  it("gives an instance the checks of its own and of its node", () => {
-    const bench = new Bench();
+  it("returns an instance's own checks and those of its node", () => {
+    const bench = new StoreHarness();
     bench.node();
     bench.service("web");
     bench.service("db");
@@ -270,11 +270,11 @@ describe("lookups", () => {
     );
   });
 
-  it("keeps coordinates of nodes that are there, and drops them with the node", () => {
-    const bench = new Bench();
+  it("stores coordinates only for existing nodes and deletes them with the node", () => {
+    const bench = new StoreHarness();
     bench.node();
     const coord = { vec: [1, 2], error: 1, adjustment: 0, height: 0.1 };
-    done(
+    assertDone(
       bench.run("coordinates.update", {
         updates: [
           { node: "n1", segment: "", coord },
@@ -283,7 +283,7 @@ describe("lookups", () => {
       }),
     );
     assert.deepEqual(bench.store.coordinates.list(), { index: 2, value: [{ node: "n1", segment: "", coord }] });
-    done(bench.run("catalog.deregister", { node: "N1", serviceId: "", checkId: "" }));
+    assertDone(bench.run("catalog.deregister", { node: "N1", serviceId: "", checkId: "" }));
     assert.deepEqual(bench.store.coordinates.node("n1"), { index: 3, value: [] });
   });
 });

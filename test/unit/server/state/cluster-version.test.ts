@@ -1,28 +1,28 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { encodeCommand, entryVersion, inspectSnapshot, snapshotVersion } from "../../../../src/server/state/index.ts";
-import { Bench, done } from "./harness.ts";
-import { benchAt, chunksOf } from "./versioned-states.ts";
+import { StoreHarness, assertDone } from "./harness.ts";
+import { createHarnessAtVersion, snapshotChunks } from "./versioned-states.ts";
 
 describe("the cluster version", () => {
   for (const version of [0, 1, 2]) {
     it(`is carried by snapshots at version ${version}`, async () => {
-      const chunks = chunksOf(benchAt(version));
+      const chunks = snapshotChunks(createHarnessAtVersion(version));
       const { format, logVersion } = await inspectSnapshot(chunks);
       assert.deepEqual({ format, logVersion }, { format: Math.max(1, version), logVersion: version });
       assert.equal(snapshotVersion(chunks[0] ?? assert.fail()), version === 2 ? 2 : 0);
-      const { store } = new Bench();
+      const { store } = new StoreHarness();
       await store.restore(async () => chunks.shift() ?? new Uint8Array(0), { index: 10 });
       assert.equal(store.clusterVersion, version);
     });
   }
 
   it("does not fall when an older backup is restored", () => {
-    const bench = benchAt(2);
-    const chunks = chunksOf(benchAt(0));
-    done(bench.run("restore", { step: "begin", id: "r" }));
-    for (const [number, bytes] of chunks.entries()) done(bench.run("restore", { step: "chunk", id: "r", number, bytes }));
-    done(bench.run("restore", { step: "commit", id: "r", chunks: chunks.length }));
+    const bench = createHarnessAtVersion(2);
+    const chunks = snapshotChunks(createHarnessAtVersion(0));
+    assertDone(bench.run("restore", { step: "begin", id: "r" }));
+    for (const [number, bytes] of chunks.entries()) assertDone(bench.run("restore", { step: "chunk", id: "r", number, bytes }));
+    assertDone(bench.run("restore", { step: "commit", id: "r", chunks: chunks.length }));
     assert.equal(bench.store.clusterVersion, 2);
   });
 

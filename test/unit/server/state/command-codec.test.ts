@@ -47,27 +47,27 @@ const COMMANDS: readonly Command[] = [
   },
 ];
 
-describe("commands in the log", () => {
+describe("command codec", () => {
   for (const command of COMMANDS) {
-    it(`come back as they went: ${command.type} ${"verb" in command.body ? command.body.verb : ""}`, () => {
+    it(`round-trips ${command.type} ${"verb" in command.body ? command.body.verb : ""}`, () => {
       const decoded = decodeCommand(encodeCommand(command));
-      // Members that are undefined are left out on the way, which is the same.
+      // Encoding drops undefined fields, so compare as JSON.
       assert.deepEqual(JSON.parse(plain(decoded)), JSON.parse(plain(command)));
     });
   }
 
-  it("are written as the oldest server of the cluster reads them, and not at all when it cannot", () => {
+  it("encodes for the oldest server's version and rejects commands that it cannot read", () => {
     const task = { id: "t", serviceId: "s", nodeId: "", desiredState: "running", spec: {}, serviceLabels: {}, ports: [], status: {} };
     const changes = [{ table: "tasks", seen: 0, put: task }];
     const write = { type: "swarm.write", body: { changes, whole: true, at: 1 } } as unknown as Command<"swarm.write">;
-    const bodyOf = (entry: Uint8Array): unknown => decodeMsgpack(entry.subarray(1));
+    const decodeBody = (entry: Uint8Array): unknown => decodeMsgpack(entry.subarray(1));
     assert.throws(() => encodeCommand(write, 0), { code: "unavailable", message: /Cannot use the orchestrator/ });
-    assert.deepEqual(Object.keys(bodyOf(encodeCommand(write, 1)) as object), ["changes", "whole", "at", "shared"]);
+    assert.deepEqual(Object.keys(decodeBody(encodeCommand(write, 1)) as object), ["changes", "whole", "at", "shared"]);
     for (const version of [1, 2]) assert.deepEqual(decodeCommand(encodeCommand(write, version)), write);
     assert.throws(() => encodeCommand({ type: "swarm.report", body: { reports: [], at: 1 } }, 0), { code: "unavailable", message: /runs an older version/ });
   });
 
-  it("are refused when they could not be read back: in the log they would stop every server for ever", () => {
+  it("rejects a command that cannot be decoded again", () => {
     for (const port of [1e300, 1.5, 2 ** 53])
       assert.throws(
         () => encodeCommand({ type: "catalog.register", body: { node: node("n"), skipNodeUpdate: false, service: service("s", { port }), checks: [] } }),
@@ -75,7 +75,7 @@ describe("commands in the log", () => {
       );
   });
 
-  it("keep their numbers for ever", () => {
+  it("keeps command numbers stable", () => {
     const numbers = new Map(COMMANDS.map((command) => [command.type, encodeCommand(command)[0]]));
     assert.deepEqual(Object.fromEntries(numbers), {
       "kv.write": 1,
@@ -94,22 +94,22 @@ describe("commands in the log", () => {
     });
   });
 
-  it("stop the server when unknown, unless they say that they may be left out", () => {
+  it("throws on an unknown command unless it is marked as ignorable", () => {
     assert.throws(() => decodeCommand(Buffer.from([77, 0xc0])), BugError);
     assert.equal(decodeCommand(Buffer.from([0x80 | 77, 0xc0])), undefined);
   });
 
-  for (const [say, data] of [
-    ["nothing at all", Buffer.of()],
-    ["no body", Buffer.from([1])],
-    ["no MessagePack", Buffer.from([1, 0xc1])],
-    ["a verb that is none", Buffer.from([1, ...encodeMsgpack([9, "k"])])],
-    ["text for bytes", Buffer.from([1, ...encodeMsgpack([1, "k", "v", 0])])],
+  for (const [title, data] of [
+    ["an empty entry", Buffer.of()],
+    ["a missing body", Buffer.from([1])],
+    ["invalid MessagePack", Buffer.from([1, 0xc1])],
+    ["an unknown verb", Buffer.from([1, ...encodeMsgpack([9, "k"])])],
+    ["a string instead of bytes", Buffer.from([1, ...encodeMsgpack([1, "k", "v", 0])])],
     ["a negative flag", Buffer.from([1, ...encodeMsgpack([1, "k", bytes("v"), -1])])],
-    ["an operation that is none", Buffer.from([7, ...encodeMsgpack({ ops: [{ kind: "toString" }] })])],
-    ["a member missing", Buffer.from([2, ...encodeMsgpack({})])],
+    ["an unknown operation", Buffer.from([7, ...encodeMsgpack({ ops: [{ kind: "toString" }] })])],
+    ["a missing field", Buffer.from([2, ...encodeMsgpack({})])],
   ] as const) {
-    it(`are refused as corrupt: ${say}`, () => assert.throws(() => decodeCommand(data), { code: "corrupt" }));
+    it(`rejects ${title} as corrupt`, () => assert.throws(() => decodeCommand(data), { code: "corrupt" }));
   }
 });
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type ByteString, utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import type { CatalogNode, Check, KvWrite, ServiceInstance, Session } from "../../../../src/model/index.ts";
-import { type Bodies, type CommandType, encodeCommand, type Results, type StateEvent, StateStore, WatchSet } from "../../../../src/server/state/index.ts";
+import { type CommandBodies, type CommandType, encodeCommand, type CommandResults, type StateEvent, StateStore, WatchSet } from "../../../../src/server/state/index.ts";
 import { sampleCheck as check, sampleService as service } from "../../../support/samples.ts";
 
 export { check, service };
@@ -9,23 +9,23 @@ export { check, service };
 export const SESSION = "11111111-2222-3333-4444-555555555555";
 export const OTHER = "66666666-7777-8888-9999-000000000000";
 
-/** A store that takes commands as raft would give them, and keeps what it tells. */
-export class Bench {
+/** A test wrapper that applies commands to a store as Raft would and records the emitted events. */
+export class StoreHarness {
   readonly events: StateEvent[] = [];
   readonly store = new StateStore({ onEvents: (events) => this.events.push(...events.filter(({ kind }) => kind !== "happened")), pause: async () => {} });
   index = 0;
 
-  /** Applies one command at the next index and ends the turn. */
-  run<T extends CommandType>(type: T, body: Bodies[T]): Results[T] {
+  /** Applies one command at the next index and wakes watchers. */
+  run<T extends CommandType>(type: T, body: CommandBodies[T]): CommandResults[T] {
     const result = this.apply(type, body);
     this.store.applied(this.index);
     return result;
   }
 
-  /** The same within a turn that goes on. */
-  apply<T extends CommandType>(type: T, body: Bodies[T]): Results[T] {
+  /** Applies one command at the next index without waking watchers. */
+  apply<T extends CommandType>(type: T, body: CommandBodies[T]): CommandResults[T] {
     this.index += 1;
-    return this.store.apply(this.index, encodeCommand({ type, body })) as Results[T];
+    return this.store.apply(this.index, encodeCommand({ type, body })) as CommandResults[T];
   }
 
   write(write: KvWrite): boolean {
@@ -46,25 +46,25 @@ export class Bench {
     return this.write({ verb: "lock", key: key(name), value: bytes("held"), flags: 0n, session });
   }
 
-  node(name = "n1", more: Partial<CatalogNode> = {}): void {
-    done(this.run("catalog.register", { node: node(name, more), skipNodeUpdate: false, service: undefined, checks: [] }));
+  node(name = "n1", overrides: Partial<CatalogNode> = {}): void {
+    assertDone(this.run("catalog.register", { node: node(name, overrides), skipNodeUpdate: false, service: undefined, checks: [] }));
   }
 
-  service(id: string, more: Partial<ServiceInstance> = {}): void {
-    const instance = service(id, more);
-    done(this.run("catalog.register", { node: node(instance.node), skipNodeUpdate: true, service: instance, checks: [] }));
+  service(id: string, overrides: Partial<ServiceInstance> = {}): void {
+    const instance = service(id, overrides);
+    assertDone(this.run("catalog.register", { node: node(instance.node), skipNodeUpdate: true, service: instance, checks: [] }));
   }
 
-  check(checkId: string, more: Partial<Check> = {}): void {
-    const given = check(checkId, more);
-    done(this.run("catalog.register", { node: node(given.node), skipNodeUpdate: true, service: undefined, checks: [given] }));
+  check(checkId: string, overrides: Partial<Check> = {}): void {
+    const input = check(checkId, overrides);
+    assertDone(this.run("catalog.register", { node: node(input.node), skipNodeUpdate: true, service: undefined, checks: [input] }));
   }
 
-  session(more: Partial<Session> = {}): Results["session.create"] {
-    return this.run("session.create", { session: session(more) });
+  session(overrides: Partial<Session> = {}): CommandResults["session.create"] {
+    return this.run("session.create", { session: session(overrides) });
   }
 
-  /** Whether what `read` reads is changed by what `change` does, by the word of the watch. */
+  /** Returns true if `change` wakes a watcher of the data that `read` touches. */
   wakes(read: (watch: WatchSet) => unknown, change: () => void): boolean {
     const watch = new WatchSet();
     read(watch);
@@ -84,13 +84,13 @@ export function key(text: string): ByteString {
 export function bytes(text: string): Uint8Array {
   return Buffer.from(text);
 }
-export function done(outcome: { readonly kind: string }): void {
+export function assertDone(outcome: { readonly kind: string }): void {
   assert.equal(outcome.kind, "done", JSON.stringify(outcome));
 }
 
-export function node(name: string, more: Partial<CatalogNode> = {}): Omit<CatalogNode, "createIndex" | "modifyIndex"> {
-  return { id: "", node: name, address: "10.0.0.1", datacenter: "dc1", taggedAddresses: undefined, meta: undefined, ...more };
+export function node(name: string, overrides: Partial<CatalogNode> = {}): Omit<CatalogNode, "createIndex" | "modifyIndex"> {
+  return { id: "", node: name, address: "10.0.0.1", datacenter: "dc1", taggedAddresses: undefined, meta: undefined, ...overrides };
 }
-export function session(more: Partial<Session> = {}): Omit<Session, "createIndex" | "modifyIndex"> {
-  return { id: SESSION, name: "", node: "n1", lockDelayNs: 15e9, behavior: "release", ttl: "", nodeChecks: [], serviceChecks: undefined, ...more };
+export function session(overrides: Partial<Session> = {}): Omit<Session, "createIndex" | "modifyIndex"> {
+  return { id: SESSION, name: "", node: "n1", lockDelayNs: 15e9, behavior: "release", ttl: "", nodeChecks: [], serviceChecks: undefined, ...overrides };
 }

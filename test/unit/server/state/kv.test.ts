@@ -1,31 +1,31 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { KvEntry } from "../../../../src/model/index.ts";
-import { Bench, bytes, key, OTHER, SESSION } from "./harness.ts";
+import { StoreHarness, bytes, key, OTHER, SESSION } from "./harness.ts";
 
-function entry(bench: Bench, name: string): KvEntry {
+function entry(bench: StoreHarness, name: string): KvEntry {
   const { value } = bench.store.kv.get(key(name));
-  assert.ok(value !== undefined, `${name} is there`);
+  assert.ok(value !== undefined, `${name} exists`);
   return value;
 }
-function withSessions(...ids: readonly string[]): Bench {
-  const bench = new Bench();
+function withSessions(...ids: readonly string[]): StoreHarness {
+  const bench = new StoreHarness();
   bench.node();
   for (const id of ids) bench.session({ id });
   return bench;
 }
 
-describe("writes to keys (Consul api-docs, KV store)", () => {
-  it("sets a value with flags; createIndex stays, modifyIndex moves", () => {
-    const bench = new Bench();
+describe("KV writes", () => {
+  it("sets a value with flags, keeping createIndex and advancing modifyIndex", () => {
+    const bench = new StoreHarness();
     bench.set("a", "1", 18446744073709551615n);
     bench.set("a", "2", 18446744073709551615n);
 
     assert.deepEqual(entry(bench, "a"), { key: "a", value: "2", flags: 18446744073709551615n, lockIndex: 0, session: "", createIndex: 1, modifyIndex: 2 });
   });
 
-  it("does not write what is there already: no index moves and nobody wakes", () => {
-    const bench = new Bench();
+  it("advances no index and wakes no watcher for an identical write", () => {
+    const bench = new StoreHarness();
     bench.set("a", "1", 7n);
     const woken = bench.wakes(
       (watch) => [bench.store.kv.get(key("a"), watch), bench.store.kv.list(key(""), watch), bench.store.kv.list(key("zz"), watch)],
@@ -37,21 +37,21 @@ describe("writes to keys (Consul api-docs, KV store)", () => {
     assert.equal(bench.store.kv.get(key("missing")).index, 1);
   });
 
-  it("keeps bytes that are no text", () => {
-    const bench = new Bench();
+  it("stores binary values", () => {
+    const bench = new StoreHarness();
     bench.write({ verb: "set", key: key("b"), value: Uint8Array.of(0, 255, 128, 13), flags: 0n });
     assert.equal(entry(bench, "b").value, "\x00\xff\x80\r");
   });
 
-  for (const { say, setup, index, applied } of [
+  for (const { say: title, setup, index, applied } of [
     { say: "0 on a missing key", setup: [], index: 0, applied: true },
     { say: "0 on an existing key", setup: ["x"], index: 0, applied: false },
     { say: "the right index", setup: ["x"], index: 1, applied: true },
-    { say: "an index that was", setup: ["x", "y"], index: 1, applied: false },
+    { say: "a stale index", setup: ["x", "y"], index: 1, applied: false },
     { say: "an index on a missing key", setup: [], index: 5, applied: false },
   ]) {
-    it(`cas: ${say} → ${applied}`, () => {
-      const bench = new Bench();
+    it(`cas: ${title} → ${applied}`, () => {
+      const bench = new StoreHarness();
       for (const value of setup) bench.set("k", value);
       assert.equal(bench.write({ verb: "cas", key: key("k"), value: bytes("new"), flags: 0n, index }), applied);
       assert.equal(bench.store.kv.get(key("k")).value?.value, applied ? "new" : setup.at(-1));
@@ -65,7 +65,7 @@ describe("writes to keys (Consul api-docs, KV store)", () => {
     { say: "a wrong index", exists: true, index: 2, applied: false },
   ]) {
     it(`delete-cas: ${say} → ${applied}`, () => {
-      const bench = new Bench();
+      const bench = new StoreHarness();
       if (exists) bench.set("k");
       assert.equal(bench.write({ verb: "delete-cas", key: key("k"), index }), applied);
       assert.equal(bench.store.kv.get(key("k")).value === undefined, applied);
@@ -73,7 +73,7 @@ describe("writes to keys (Consul api-docs, KV store)", () => {
   }
 
   for (const others of [[], ["u1", "u2", "u3", "u4"]]) {
-    it(`delete-tree takes all that begins with the prefix, and nothing else, beside ${others.length} other locks`, () => {
+    it(`delete-tree deletes exactly the keys under the prefix, with ${others.length} other locks held`, () => {
       const bench = withSessions(SESSION);
       for (const name of ["t/1", "t/2", "t", "tt", "s"]) bench.set(name);
       for (const name of ["t/3", ...others]) bench.lock(name);
@@ -83,14 +83,14 @@ describe("writes to keys (Consul api-docs, KV store)", () => {
       bench.set("t/3", "again");
       const { modifyIndex } = entry(bench, "t/3");
       bench.run("session.destroy", { id: SESSION });
-      assert.equal(entry(bench, "t/3").modifyIndex, modifyIndex, "the lock went with the key");
-      for (const name of others) assert.equal(entry(bench, name).session, "", "the others were still known");
+      assert.equal(entry(bench, "t/3").modifyIndex, modifyIndex, "the lock was deleted with the key");
+      for (const name of others) assert.equal(entry(bench, name).session, "", "the other locks were still tracked");
     });
   }
 });
 
-describe("locks (Consul api-docs, KV store: acquire, release)", () => {
-  it("takes, refuses to others, counts each new holder, gives back", () => {
+describe("KV locks", () => {
+  it("acquires, rejects other sessions, counts each new holder and releases", () => {
     const bench = withSessions(SESSION, OTHER);
     assert.equal(bench.lock("l"), true);
     assert.equal(entry(bench, "l").lockIndex, 1);
@@ -105,13 +105,13 @@ describe("locks (Consul api-docs, KV store: acquire, release)", () => {
     assert.equal(entry(bench, "l").lockIndex, 2);
   });
 
-  it("stays with its holder through a plain set, whose lock index falls to 0, as in 1.8.7", () => {
+  it("keeps the holder but resets the lock index on a plain set, like Consul 1.8.7", () => {
     const bench = withSessions(SESSION);
     bench.lock("l");
     bench.set("l", "plain");
     assert.deepEqual([entry(bench, "l").session, entry(bench, "l").lockIndex], [SESSION, 0]);
     bench.set("l", "plain");
-    assert.equal(entry(bench, "l").modifyIndex, bench.index - 1, "the same again is no write");
+    assert.equal(entry(bench, "l").modifyIndex, bench.index - 1, "an identical set writes nothing");
   });
 
   for (const [session, message] of [
@@ -119,7 +119,7 @@ describe("locks (Consul api-docs, KV store: acquire, release)", () => {
     ["nope", "failed session lookup: index error: UUID must be 36 characters"],
     [OTHER, `invalid session "${OTHER}"`],
   ] as const) {
-    it(`refuses session "${session}"`, () => {
+    it(`rejects session "${session}"`, () => {
       const bench = withSessions(SESSION);
       const before = bench.store.stateHash();
       const outcome = bench.run("kv.write", { verb: "lock", key: key("l"), value: bytes(""), flags: 0n, session });
@@ -129,16 +129,16 @@ describe("locks (Consul api-docs, KV store: acquire, release)", () => {
   }
 });
 
-describe("indexes of keys and prefixes (the daemon's cluster store stands on them)", () => {
-  it("is the key's own for a key, whatever happens elsewhere", () => {
-    const bench = new Bench();
+describe("key and prefix indexes (used by Docker's cluster store)", () => {
+  it("uses a key's own index regardless of other writes", () => {
+    const bench = new StoreHarness();
     bench.set("a");
     bench.set("b");
     assert.equal(bench.store.kv.get(key("a")).index, 1);
   });
 
-  it("is 1 in an empty store, and the whole table's for what is not there", () => {
-    const bench = new Bench();
+  it("uses 1 for an empty store and the table's index for a missing key", () => {
+    const bench = new StoreHarness();
     assert.equal(bench.store.kv.get(key("a")).index, 1);
     assert.equal(bench.store.kv.list(key("")).index, 1);
     bench.node();
@@ -148,8 +148,8 @@ describe("indexes of keys and prefixes (the daemon's cluster store stands on the
     assert.equal(bench.store.kv.list(key("never/")).index, 2);
   });
 
-  it("is the newest write or deletion under a prefix, and does not fall when the last key goes", () => {
-    const bench = new Bench();
+  it("uses the latest write or deletion under a prefix, even after its last key is deleted", () => {
+    const bench = new StoreHarness();
     bench.set("d/1");
     bench.set("d/2");
     bench.set("e/1");
@@ -164,8 +164,8 @@ describe("indexes of keys and prefixes (the daemon's cluster store stands on the
     assert.equal(bench.store.kv.list(key("e/")).index, 7);
   });
 
-  it("is that of a delete-tree for all above it", () => {
-    const bench = new Bench();
+  it("advances all enclosing prefixes on delete-tree", () => {
+    const bench = new StoreHarness();
     bench.set("p/d/1");
     bench.set("p/x");
     bench.write({ verb: "delete-tree", prefix: key("p/d/") });
@@ -175,8 +175,8 @@ describe("indexes of keys and prefixes (the daemon's cluster store stands on the
     assert.equal(bench.store.kv.list(key("p/x")).index, 2);
   });
 
-  it("falls back to what is there once tombstones were reaped, and forgets no newer ones", () => {
-    const bench = new Bench();
+  it("falls back to existing keys after tombstones are reaped, and keeps newer tombstones", () => {
+    const bench = new StoreHarness();
     bench.set("d/1");
     bench.set("d/2");
     bench.remove("d/2");
@@ -193,7 +193,7 @@ describe("indexes of keys and prefixes (the daemon's cluster store stands on the
 });
 
 describe("lists", () => {
-  const bench = new Bench();
+  const bench = new StoreHarness();
   for (const name of ["a", "b/c", "b/d/e", "b/d/f", "bb", "z/", "z/1", "\u00e9", "\ufb01"]) bench.set(name);
 
   for (const { prefix, separator, keys } of [
@@ -206,12 +206,12 @@ describe("lists", () => {
     { prefix: "b/", separator: "", keys: ["b/c", "b/d/e", "b/d/f"] },
     { prefix: "none", separator: "/", keys: [] },
   ]) {
-    it(`keys of "${prefix}" to "${separator}"`, () => assert.deepEqual(bench.store.kv.keys(key(prefix), key(separator)).value, keys));
+    it(`lists keys under "${prefix}" with separator "${separator}"`, () => assert.deepEqual(bench.store.kv.keys(key(prefix), key(separator)).value, keys));
   }
 
-  it("orders keys by their bytes, not by their letters", () => {
-    const odd = new Bench();
-    // In UTF-16 the first of the two would come last.
+  it("orders keys by their UTF-8 bytes", () => {
+    const odd = new StoreHarness();
+    // In UTF-16 order, the first two would be swapped.
     for (const name of ["\ud83d\ude00", "\uff5e", "z", "A"]) odd.set(name);
     assert.deepEqual(odd.store.kv.keys(key(""), key("")).value, ["A", "z", key("\uff5e"), key("\ud83d\ude00")]);
   });

@@ -64,7 +64,7 @@ describe("a restore that keeps the membership", () => {
     assert.deepEqual(running.state.swarm.list("clusters").value, [{ ...before, spec, subnetSize: 26, modifyIndex: running.state.lastIndex }]);
   });
 
-  it("keeps the current nodes and roles, with the labels of their namesakes", () => {
+  it("keeps the current nodes and roles, merging labels from backup nodes with the same name", () => {
     const running = new Replica([cluster("new"), node("n1", "h1", "worker", { rack: "b" }), node("n2", "h2")]);
     running.restore(new Replica([cluster("old"), node("o1", "h1", "manager", { rack: "a", disk: "ssd" }), node("o3", "h3")]));
     assert.deepEqual(running.ids("nodes"), ["n1", "n2"]);
@@ -102,7 +102,7 @@ describe("a restore in the format of older servers", () => {
     assert.deepEqual([running.state.swarm.view().cluster?.id, running.ids("nodes")], ["old", ["o1"]]);
   });
 
-  it("is known in advance to invalidate certificates or node tokens", () => {
+  it("detects in advance that it would invalidate certificates or node tokens", () => {
     const running = new Replica([cluster("c"), node("n1", "h1")], [token("n1-token", "n1")]);
     const backups = [
       new Replica([cluster("other")], [token("n1-token", "n1")]),

@@ -1,28 +1,28 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Bench, check, done, key, node, OTHER, SESSION, service } from "./harness.ts";
+import { StoreHarness, check, assertDone, key, node, OTHER, SESSION, service } from "./harness.ts";
 
-function bench(): Bench {
-  const made = new Bench();
-  made.node("n1");
-  made.check("up");
-  made.check("down", { status: "critical" });
-  made.service("web");
-  made.check("web-up", { serviceId: "web" });
-  return made;
+function setUp(): StoreHarness {
+  const harness = new StoreHarness();
+  harness.node("n1");
+  harness.check("up");
+  harness.check("down", { status: "critical" });
+  harness.service("web");
+  harness.check("web-up", { serviceId: "web" });
+  return harness;
 }
 
-describe("sessions (Consul api-docs, session)", () => {
-  for (const { say, given, message } of [
+describe("sessions", () => {
+  for (const { say: title, given, message } of [
     { say: "an unknown node", given: { node: "n9" }, message: "Missing node registration" },
     { say: "an unknown check", given: { nodeChecks: ["up", "nope"] }, message: "Missing check 'nope' registration" },
     { say: "a critical check", given: { nodeChecks: ["down"] }, message: "Check 'down' is in critical state" },
-    { say: "an unknown check of a service", given: { serviceChecks: [{ id: "nope", namespace: "" }] }, message: "Missing check 'nope' registration" },
-    { say: "an unknown check in the old list", given: { checks: ["nope"] }, message: "Missing check 'nope' registration" },
-    { say: "an id that is not a UUID", given: { id: "x" }, message: "failed session lookup: index error: UUID must be 36 characters" },
+    { say: "an unknown service check", given: { serviceChecks: [{ id: "nope", namespace: "" }] }, message: "Missing check 'nope' registration" },
+    { say: "an unknown check in the legacy Checks field", given: { checks: ["nope"] }, message: "Missing check 'nope' registration" },
+    { say: "an ID that is not a UUID", given: { id: "x" }, message: "failed session lookup: index error: UUID must be 36 characters" },
   ]) {
-    it(`is refused for ${say}`, () => {
-      const store = bench();
+    it(`rejects a session with ${title}`, () => {
+      const store = setUp();
       const before = store.store.stateHash();
       assert.deepEqual(store.session(given), { kind: "refused", message });
       assert.equal(store.store.stateHash(), before);
@@ -30,8 +30,8 @@ describe("sessions (Consul api-docs, session)", () => {
     });
   }
 
-  it("is made, listed by node in any case, and told of", () => {
-    const store = bench();
+  it("creates a session, lists it by case-insensitive node name and emits an event", () => {
+    const store = setUp();
     assert.deepEqual(store.session({ node: "N1", nodeChecks: ["UP"] }), { kind: "done", value: SESSION });
     assert.deepEqual(store.store.sessions.node("n1").value, store.store.sessions.list().value);
     assert.equal(store.store.sessions.get(SESSION.toUpperCase()).value?.createIndex, store.index);
@@ -42,24 +42,24 @@ describe("sessions (Consul api-docs, session)", () => {
     );
   });
 
-  it("is made once, though the command comes twice", () => {
-    const store = bench();
+  it("ignores a duplicate create command", () => {
+    const store = setUp();
     store.session();
     const before = store.store.stateHash();
     assert.deepEqual(store.session({ name: "again", nodeChecks: ["up"] }), { kind: "done", value: SESSION });
     assert.equal(store.store.stateHash(), before);
   });
 
-  it("answers to a malformed id with an error, and to an unknown one with nothing", () => {
-    assert.throws(() => bench().store.sessions.get("x"), { code: "internal", message: "failed session lookup: index error: UUID must be 36 characters" });
-    assert.throws(() => bench().store.sessions.get("11111111-2222-3333-4444-55555555555g"), /Invalid UUID: encoding\/hex: invalid byte: U\+0067 'g'/);
-    assert.deepEqual(bench().store.sessions.get(OTHER), { index: 1, value: undefined });
-    done(bench().run("session.destroy", { id: OTHER }));
+  it("throws for a malformed ID and returns nothing for an unknown one", () => {
+    assert.throws(() => setUp().store.sessions.get("x"), { code: "internal", message: "failed session lookup: index error: UUID must be 36 characters" });
+    assert.throws(() => setUp().store.sessions.get("11111111-2222-3333-4444-55555555555g"), /Invalid UUID: encoding\/hex: invalid byte: U\+0067 'g'/);
+    assert.deepEqual(setUp().store.sessions.get(OTHER), { index: 1, value: undefined });
+    assertDone(setUp().run("session.destroy", { id: OTHER }));
   });
 
   for (const behavior of ["release", "delete"] as const) {
-    it(`behaviour ${behavior}: its end ${behavior}s its keys at the same index, and tells their lock-delay`, () => {
-      const store = bench();
+    it(`${behavior}s its keys at the same index when destroyed and emits their lock delays`, () => {
+      const store = setUp();
       store.session({ behavior, lockDelayNs: 120e9 });
       store.session({ id: OTHER });
       store.lock("a");
@@ -97,8 +97,8 @@ describe("sessions (Consul api-docs, session)", () => {
     });
   }
 
-  it("has no lock-delay of 0, and none after a release by its holder", () => {
-    const store = bench();
+  it("emits no lock delay when the delay is 0", () => {
+    const store = setUp();
     store.session({ lockDelayNs: 0 });
     store.lock("a");
     store.run("session.destroy", { id: SESSION });
@@ -109,15 +109,15 @@ describe("sessions (Consul api-docs, session)", () => {
   });
 
   for (const { say, end } of [
-    { say: "its check turns critical", end: (store: Bench) => store.check("up", { status: "critical" }) },
-    { say: "its check is removed", end: (store: Bench) => done(store.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "up" })) },
-    { say: "the service of its check is removed", end: (store: Bench) => done(store.run("catalog.deregister", { node: "n1", serviceId: "web", checkId: "" })) },
-    { say: "its node is removed", end: (store: Bench) => done(store.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "" })) },
-    { say: "its node is renamed", end: (store: Bench) => store.node("n1", { id: "aaaaaaaa-0000-0000-0000-000000000001" }) },
-    { say: "it is destroyed", end: (store: Bench) => done(store.run("session.destroy", { id: SESSION })) },
+    { say: "its check becomes critical", end: (store: StoreHarness) => store.check("up", { status: "critical" }) },
+    { say: "its check is removed", end: (store: StoreHarness) => assertDone(store.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "up" })) },
+    { say: "the service of its check is removed", end: (store: StoreHarness) => assertDone(store.run("catalog.deregister", { node: "n1", serviceId: "web", checkId: "" })) },
+    { say: "its node is removed", end: (store: StoreHarness) => assertDone(store.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "" })) },
+    { say: "its node is renamed", end: (store: StoreHarness) => store.node("n1", { id: "aaaaaaaa-0000-0000-0000-000000000001" }) },
+    { say: "it is destroyed", end: (store: StoreHarness) => assertDone(store.run("session.destroy", { id: SESSION })) },
   ]) {
-    it(`ends when ${say}`, () => {
-      const store = bench();
+    it(`invalidates a session when ${say}`, () => {
+      const store = setUp();
       store.session({ nodeChecks: ["up"], serviceChecks: [{ id: "web-up", namespace: "" }] });
       store.lock("l");
       end(store);
@@ -129,12 +129,12 @@ describe("sessions (Consul api-docs, session)", () => {
   }
 
   for (const { say, change } of [
-    { say: "a warning", change: (store: Bench) => store.check("up", { status: "warning" }) },
-    { say: "another check that is critical", change: (store: Bench) => store.check("down", { status: "critical", output: "x" }) },
-    { say: "a check of that name on another node", change: (store: Bench) => store.check("up", { node: "n2", status: "critical" }) },
+    { say: "a warning", change: (store: StoreHarness) => store.check("up", { status: "warning" }) },
+    { say: "another check that is critical", change: (store: StoreHarness) => store.check("down", { status: "critical", output: "x" }) },
+    { say: "a critical check with the same ID on another node", change: (store: StoreHarness) => store.check("up", { node: "n2", status: "critical" }) },
   ]) {
-    it(`lives through ${say}`, () => {
-      const store = bench();
+    it(`keeps a session despite ${say}`, () => {
+      const store = setUp();
       store.node("n2");
       store.session({ nodeChecks: ["up"] });
       change(store);
@@ -142,8 +142,8 @@ describe("sessions (Consul api-docs, session)", () => {
     });
   }
 
-  it("ends with a check that is registered critical once more, though that changes nothing else", () => {
-    const store = bench();
+  it("invalidates a session when a transaction sets its check to critical", () => {
+    const store = setUp();
     store.session({ nodeChecks: ["up"] });
     store.run("txn", {
       ops: [

@@ -9,20 +9,20 @@ import { Fixture, task } from "./swarm-fixture.ts";
 const NAMES = ["a", "b", "__proto__", "ä"];
 const LEAVES = [undefined, null, 0, 1.5, 2n ** 60n, "", "text", Buffer.of(1), Buffer.of(2)];
 
-/** Rows that are often alike, or differ only in the order of their members. */
+/** Generates rows that are often equal or differ only in field order. */
 function* rows(seed: number): Generator<object> {
   const next = numbers(seed);
-  const members = (depth: number): object => Object.fromEntries(Array.from({ length: next(4) }, () => [NAMES[next(NAMES.length)], value(depth)]));
+  const fields = (depth: number): object => Object.fromEntries(Array.from({ length: next(4) }, () => [NAMES[next(NAMES.length)], value(depth)]));
   const value = (depth: number): unknown => {
     const kind = depth === 0 ? 0 : next(3);
     if (kind === 0) return LEAVES[next(LEAVES.length)];
-    return kind === 1 ? members(depth - 1) : Array.from({ length: next(3) }, () => value(depth - 1));
+    return kind === 1 ? fields(depth - 1) : Array.from({ length: next(3) }, () => value(depth - 1));
   };
-  for (let made = 0; made < 5_000; made++) yield decodeMsgpack(encodeMsgpack(members(2))) as object;
+  for (let made = 0; made < 5_000; made++) yield decodeMsgpack(encodeMsgpack(fields(2))) as object;
 }
 
 describe("similar rows", () => {
-  it("have the same bytes after they share what is equal", () => {
+  it("encode to the same bytes after equal values are shared", () => {
     let previous: unknown;
     for (const row of rows(1)) {
       const bytes = encodeMsgpack([previous, row]);
@@ -32,12 +32,12 @@ describe("similar rows", () => {
     }
   });
 
-  it("have the same bytes in a snapshot as each has alone", () => {
+  it("encode to the same bytes with RowEncoder as individually", () => {
     const encoder = new RowEncoder("tasks");
     for (const row of rows(2)) assert.deepEqual(Buffer.concat(encoder.encode(row)), encodeMsgpack(["tasks", row]));
   });
 
-  it("of one batch hold the same objects", () => {
+  it("share equal objects within a batch", () => {
     const fixture = new Fixture();
     fixture.write([task("a"), task("b")]);
     const [a, b] = fixture.store.swarm.list("tasks").value;

@@ -2,40 +2,40 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { KvWrite, TxnOp } from "../../../../src/model/index.ts";
 import { inspectSnapshot, StateStore, WatchSet } from "../../../../src/server/state/index.ts";
-import { END, HEADER, STAGED } from "../../../../src/server/state/snapshot-format.ts";
+import { END_RECORD, HEADER_RECORD, STAGED_RECORD } from "../../../../src/server/state/snapshot-format.ts";
 import { ChunkWriter } from "../../../../src/server/state/snapshot-writer.ts";
 import { Tables } from "../../../../src/server/state/tables/tables.ts";
 import { numbers } from "../../../support/numbers.ts";
 import { SAMPLE_AUTOPILOT } from "../../../support/samples.ts";
-import { Bench, bytes, check, done, key, node, service, session } from "./harness.ts";
+import { StoreHarness, bytes, check, assertDone, key, node, service, session } from "./harness.ts";
 
-/** Puts all sorts of rows in, and takes some out. */
-function scramble(bench: Bench, chance: (below: number) => number, steps: number): void {
-  const name = (kind: string): string => `${kind}${chance(8)}`;
-  const id = (): string => `00000000-0000-0000-0000-0000000000${10 + chance(10)}`;
-  const text = (): string => Array.from({ length: chance(40) }, () => String.fromCharCode(chance(256))).join("");
+/** Applies random writes and deletions to the tables. */
+function scramble(bench: StoreHarness, randomInt: (below: number) => number, steps: number): void {
+  const name = (kind: string): string => `${kind}${randomInt(8)}`;
+  const id = (): string => `00000000-0000-0000-0000-0000000000${10 + randomInt(10)}`;
+  const text = (): string => Array.from({ length: randomInt(40) }, () => String.fromCharCode(randomInt(256))).join("");
   const kv = (): KvWrite => {
     const at = {
-      key: key(`${chance(4)}/${chance(60)}`),
+      key: key(`${randomInt(4)}/${randomInt(60)}`),
       value: Buffer.from(text(), "latin1"),
-      flags: chance(3) === 0 ? 18446744073709551615n : BigInt(chance(9)),
+      flags: randomInt(3) === 0 ? 18446744073709551615n : BigInt(randomInt(9)),
     };
     const writes: readonly KvWrite[] = [
       { verb: "set", ...at },
       { verb: "set", ...at },
-      { verb: "cas", ...at, index: chance(3) },
+      { verb: "cas", ...at, index: randomInt(3) },
       { verb: "lock", ...at, session: id() },
       { verb: "unlock", ...at, session: id() },
       { verb: "delete", key: at.key },
-      { verb: "delete-tree", prefix: key(`${chance(4)}/${chance(60)}`) },
+      { verb: "delete-tree", prefix: key(`${randomInt(4)}/${randomInt(60)}`) },
     ];
-    return writes[chance(writes.length)] ?? { verb: "set", ...at };
+    return writes[randomInt(writes.length)] ?? { verb: "set", ...at };
   };
   for (let step = 0; step < steps; step++) {
-    switch (chance(12)) {
+    switch (randomInt(12)) {
       case 0:
         bench.run("catalog.register", {
-          node: node(name("n"), { meta: { a: text() }, id: chance(2) === 0 ? id() : "" }),
+          node: node(name("n"), { meta: { a: text() }, id: randomInt(2) === 0 ? id() : "" }),
           skipNodeUpdate: false,
           service: undefined,
           checks: [],
@@ -55,16 +55,16 @@ function scramble(bench: Bench, chance: (below: number) => number, steps: number
           node: node(on),
           skipNodeUpdate: true,
           service: undefined,
-          checks: [check(name("c"), { node: on, status: chance(3) === 0 ? "critical" : "passing" })],
+          checks: [check(name("c"), { node: on, status: randomInt(3) === 0 ? "critical" : "passing" })],
         });
         break;
       }
       case 3:
-        bench.run("session.create", { session: session({ id: id(), node: name("n"), behavior: chance(2) === 0 ? "delete" : "release", checks: [] }) });
+        bench.run("session.create", { session: session({ id: id(), node: name("n"), behavior: randomInt(2) === 0 ? "delete" : "release", checks: [] }) });
         break;
       case 4:
-        bench.run("catalog.deregister", { node: name("n"), serviceId: chance(2) === 0 ? name("s") : "", checkId: chance(2) === 0 ? name("c") : "" });
-        bench.run("catalog.remove", { node: name("n"), serviceId: chance(2) === 0 ? name("s") : "", checkId: name("c"), at: step });
+        bench.run("catalog.deregister", { node: name("n"), serviceId: randomInt(2) === 0 ? name("s") : "", checkId: randomInt(2) === 0 ? name("c") : "" });
+        bench.run("catalog.remove", { node: name("n"), serviceId: randomInt(2) === 0 ? name("s") : "", checkId: name("c"), at: step });
         break;
       case 5: {
         const ops: TxnOp[] = Array.from({ length: 3 }, () => ({ kind: "kv", op: kv() }));
@@ -73,7 +73,7 @@ function scramble(bench: Bench, chance: (below: number) => number, steps: number
       }
       case 6:
         bench.run("coordinates.update", {
-          updates: [{ node: name("n"), segment: "", coord: { vec: [chance(9) / 7, 0.1], error: 1.5, adjustment: 0, height: 1e-5 } }],
+          updates: [{ node: name("n"), segment: "", coord: { vec: [randomInt(9) / 7, 0.1], error: 1.5, adjustment: 0, height: 1e-5 } }],
         });
         break;
       default:
@@ -83,24 +83,24 @@ function scramble(bench: Bench, chance: (below: number) => number, steps: number
   bench.run("autopilot.set", { config: SAMPLE_AUTOPILOT, cas: undefined });
 }
 
-/** Hands bytes out in pieces of odd sizes, empty at the end. */
-function reader(chunks: readonly Uint8Array[], chance: (below: number) => number): () => Promise<Uint8Array> {
+/** Returns a reader that yields randomly sized chunks, followed by an empty one. */
+function reader(chunks: readonly Uint8Array[], randomInt: (below: number) => number): () => Promise<Uint8Array> {
   const all = Buffer.concat(chunks);
   let at = 0;
   return () => {
-    const size = 1 + chance(5_000);
-    const piece = all.subarray(at, at + size);
-    at += piece.length;
-    return Promise.resolve(piece);
+    const size = 1 + randomInt(5_000);
+    const chunk = all.subarray(at, at + size);
+    at += chunk.length;
+    return Promise.resolve(chunk);
   };
 }
 
-describe("snapshots of the state", () => {
+describe("state snapshots", () => {
   for (let seed = 1; seed <= 15; seed++) {
-    it(`come back as they were taken, whatever was written meanwhile, seed=${seed}`, async () => {
-      const chance = numbers(seed);
-      const bench = new Bench();
-      scramble(bench, chance, 400);
+    it(`restore the state as of the snapshot despite concurrent writes, seed=${seed}`, async () => {
+      const randomInt = numbers(seed);
+      const bench = new StoreHarness();
+      scramble(bench, randomInt, 400);
       const hash = bench.store.stateHash();
       const index = bench.index;
       const snapshot = bench.store.snapshot();
@@ -108,53 +108,53 @@ describe("snapshots of the state", () => {
       const chunks: Uint8Array[] = [];
       for (const chunk of snapshot.chunks()) {
         chunks.push(chunk);
-        scramble(bench, chance, 40);
+        scramble(bench, randomInt, 40);
       }
       snapshot.release();
-      const copy = new Bench();
-      await copy.store.restore(reader(chunks, chance), { index });
+      const copy = new StoreHarness();
+      await copy.store.restore(reader(chunks, randomInt), { index });
 
       assert.equal(copy.store.stateHash(), hash);
       assert.equal(copy.store.lastIndex, index);
-      const twin = new Bench();
-      await twin.store.restore(reader(chunks, chance), { index });
+      const twin = new StoreHarness();
+      await twin.store.restore(reader(chunks, randomInt), { index });
       copy.index = index;
       twin.index = index;
       scramble(copy, numbers(seed + 100), 300);
       scramble(twin, numbers(seed + 100), 300);
-      assert.equal(copy.store.stateHash(), twin.store.stateHash(), "what is derived was rebuilt: both go on alike");
+      assert.equal(copy.store.stateHash(), twin.store.stateHash(), "both restored stores stay identical after further writes");
     });
   }
 
-  it("rebuilds what a replica that never restored has", async () => {
-    const original = new Bench();
+  it("rebuild the same indexes as a replica that never restored", async () => {
+    const original = new StoreHarness();
     scramble(original, numbers(7), 500);
-    const restored = new Bench();
+    const restored = new StoreHarness();
     await restored.store.restore(reader([...original.store.snapshot().chunks()], numbers(1)), { index: original.index });
     restored.index = original.index;
     for (const bench of [original, restored]) scramble(bench, numbers(8), 500);
     assert.equal(restored.store.stateHash(), original.store.stateHash());
   });
 
-  it("are made in pieces of 64 KiB, and end when released", () => {
-    const bench = new Bench();
+  it("are produced in 64 KiB chunks and stop when released", () => {
+    const bench = new StoreHarness();
     for (let i = 0; i < 2_000; i++) bench.apply("kv.write", { verb: "set", key: key(`k${i}`), value: Buffer.alloc(200, i), flags: 0n });
     const sizes = [...bench.store.snapshot().chunks()].map(({ length }) => length);
     assert.ok(sizes.length > 5 && sizes.every((size) => size < 66_000), sizes.join(" "));
 
     const snapshot = bench.store.snapshot();
-    let pieces = 0;
+    let chunkCount = 0;
     for (const _ of snapshot.chunks()) {
-      pieces += 1;
+      chunkCount += 1;
       snapshot.release();
     }
-    assert.equal(pieces, 1);
+    assert.equal(chunkCount, 1);
   });
 
-  it("put in another state wakes everybody who waits on the old one, and readers see the new one", async () => {
-    const old = new Bench();
+  it("wake all watchers on restore and expose the new state", async () => {
+    const old = new StoreHarness();
     old.set("a", "old");
-    const other = new Bench();
+    const other = new StoreHarness();
     other.set("a", "new");
     let woken = 0;
     for (const name of ["a", "missing"]) {
@@ -170,41 +170,41 @@ describe("snapshots of the state", () => {
     assert.equal(old.store.lastIndex, 9);
   });
 
-  it("have a number for each kind of record, which never changes", () => {
+  it("keep record type numbers stable", () => {
     const tables = new Tables().stored.map(([name, { record }]) => `${record} ${name}`);
     const inOrder = "2 indexes,3 nodes,4 services,5 checks,6 sessions,7 queries,8 coordinates,9 autopilot,10 tombstones,13 removals,14 objects,11 kv";
-    assert.deepEqual([tables.join(), HEADER, STAGED, END], [inOrder, 1, 12, 255]);
+    assert.deepEqual([tables.join(), HEADER_RECORD, STAGED_RECORD, END_RECORD], [inOrder, 1, 12, 255]);
   });
 
-  it("are refused when garbled or cut short, and the old state stands", async () => {
-    const bench = new Bench();
+  it("are rejected when corrupt or truncated, leaving the old state intact", async () => {
+    const bench = new StoreHarness();
     scramble(bench, numbers(3), 200);
     const whole = Buffer.concat([...bench.store.snapshot().chunks()]);
     const hash = bench.store.stateHash();
-    const newer = encodeRecord(HEADER, { format: 99, index: 1 });
-    const faults: readonly (readonly [string, Buffer, RegExp])[] = [
-      ["cut in a record", whole.subarray(0, whole.length - 3), /cut short/],
-      ["without its end", whole.subarray(0, whole.length - encodeRecord(END, { records: 999 }).length), /cut short/],
+    const newer = encodeRecord(HEADER_RECORD, { format: 99, index: 1 });
+    const corruptions: readonly (readonly [string, Buffer, RegExp])[] = [
+      ["truncated inside a record", whole.subarray(0, whole.length - 3), /cut short/],
+      ["missing the end record", whole.subarray(0, whole.length - encodeRecord(END_RECORD, { records: 999 }).length), /cut short/],
       ["empty", Buffer.alloc(0), /cut short/],
-      ["with more behind its end", Buffer.concat([whole, whole]), /after its end/],
-      ["without a header", encodeRecord(END, { records: 0 }), /header/],
-      ["of a newer format", newer, /format 99 is newer than/],
-      ["of an unknown record", Buffer.from([77, 0, 0, 0, 1, 0xc0]), /unknown record 77/],
+      ["with trailing data", Buffer.concat([whole, whole]), /after the end record/],
+      ["without a header", encodeRecord(END_RECORD, { records: 0 }), /header/],
+      ["with a newer format", newer, /format 99 is newer than/],
+      ["with an unknown record type", Buffer.from([77, 0, 0, 0, 1, 0xc0]), /unknown record 77/],
       [
-        "with a row of another shape",
-        Buffer.concat([encodeRecord(HEADER, { format: 1, index: 1, ahead: 0 }), encodeRecord(3, { id: 5 })]),
+        "with an invalid row",
+        Buffer.concat([encodeRecord(HEADER_RECORD, { format: 1, index: 1, ahead: 0 }), encodeRecord(3, { id: 5 })]),
         /nodes\.id is not text/,
       ],
       ["with an absurd length", Buffer.from([11, 255, 255, 255, 255]), /record of 4294967295 bytes/],
     ];
-    for (const [say, garbled, message] of faults) {
-      await assert.rejects(bench.store.restore(reader([garbled], numbers(2)), { index: 1_000_000 }), { code: "corrupt", message }, say);
-      assert.equal(bench.store.stateHash(), hash, say);
+    for (const [title, garbled, message] of corruptions) {
+      await assert.rejects(bench.store.restore(reader([garbled], numbers(2)), { index: 1_000_000 }), { code: "corrupt", message }, title);
+      assert.equal(bench.store.stateHash(), hash, title);
     }
   });
 
-  it("let the loop turn while they are restored", async () => {
-    const bench = new Bench();
+  it("yield to the event loop during a restore", async () => {
+    const bench = new StoreHarness();
     for (let i = 0; i < 3_000; i++) bench.apply("kv.write", { verb: "set", key: key(`k${i}`), value: bytes("v"), flags: 0n });
     let pauses = 0;
     const copy = new StateStore({
@@ -216,14 +216,14 @@ describe("snapshots of the state", () => {
     assert.equal(pauses, 6);
   });
 
-  it("can be counted by kind without being restored", async () => {
-    const bench = new Bench();
+  it("can be summarized by record type without restoring", async () => {
+    const bench = new StoreHarness();
     bench.node();
     bench.service("web");
     bench.session();
     for (const name of ["a", "b", "c"]) bench.set(name);
     bench.remove("c");
-    done(bench.run("query.delete", { id: "none" }));
+    assertDone(bench.run("query.delete", { id: "none" }));
     const chunks = [...bench.store.snapshot().chunks()];
     const summary = await inspectSnapshot(chunks);
     assert.deepEqual([summary.index, summary.format, summary.sizeBytes], [bench.index, 1, Buffer.concat(chunks).length]);

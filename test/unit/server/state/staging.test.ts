@@ -5,31 +5,31 @@ import { encodeCommand, type StateEvent, StateStore, WatchSet } from "../../../.
 
 const key = utf8ToByteString("k");
 
-/** A store, and what it was told, command by command. */
+/** A store that applies commands one at a time and records the emitted events. */
 class Replica {
   readonly events: StateEvent[] = [];
   readonly state = new StateStore({ onEvents: (events) => this.events.push(...events), pause: async () => undefined });
   #index = 0;
 
   set(value: string, index = this.#index + 1): number {
-    this.#take(encodeCommand({ type: "kv.write", body: { verb: "set", key, value: Buffer.from(value), flags: 0n } }), index);
+    this.#apply(encodeCommand({ type: "kv.write", body: { verb: "set", key, value: Buffer.from(value), flags: 0n } }), index);
     return this.state.kv.get(key).value?.modifyIndex ?? 0;
   }
 
   restore(...steps: Parameters<typeof encodeCommand<"restore">>[0]["body"][]): unknown {
     let result: unknown;
-    for (const body of steps) result = this.#take(encodeCommand({ type: "restore", body }), this.#index + 1);
+    for (const body of steps) result = this.#apply(encodeCommand({ type: "restore", body }), this.#index + 1);
     return result;
   }
 
-  /** Goes on from a snapshot of the other one, as a server does that was left behind. */
-  async follow(other: Replica): Promise<void> {
+  /** Installs a snapshot of another replica, as a lagging follower would. */
+  async installSnapshotFrom(other: Replica): Promise<void> {
     const chunks = [...other.state.snapshot().chunks()];
     this.#index = other.#index;
     await this.state.restore(async () => chunks.shift() ?? new Uint8Array(0), { index: this.#index });
   }
 
-  #take(data: Uint8Array, index: number): unknown {
+  #apply(data: Uint8Array, index: number): unknown {
     this.#index = index;
     const result = this.state.apply(index, data);
     this.state.applied(index);
@@ -41,8 +41,8 @@ function snapshotOf(replica: Replica): Uint8Array {
   return Buffer.concat([...replica.state.snapshot().chunks()]);
 }
 
-describe("A restore through the log", () => {
-  it("replaces the state at one index, wakes everybody, and indexes go on growing", () => {
+describe("a restore through the log", () => {
+  it("replaces the state at one index, wakes all watchers and keeps indexes monotonic", () => {
     const replica = new Replica();
     replica.set("kept");
     const bytes = snapshotOf(replica);
@@ -67,7 +67,7 @@ describe("A restore through the log", () => {
     assert.ok(replica.set("later") > index);
   });
 
-  it("lifts the indexes of a younger cluster above those of the snapshot", async () => {
+  it("raises a newer cluster's indexes above those in the snapshot", async () => {
     const old = new Replica();
     const written = old.set("old", 5_000);
     const young = new Replica();
@@ -79,12 +79,12 @@ describe("A restore through the log", () => {
     const next = young.set("next");
     assert.ok(next > written);
     const third = new Replica();
-    await third.follow(young);
+    await third.installSnapshotFrom(young);
     assert.equal(third.set("more"), young.set("more"));
     assert.equal(third.state.stateHash(), young.state.stateHash());
   });
 
-  it("survives a snapshot that is taken in the middle of it", async () => {
+  it("continues on a replica that installs a snapshot taken mid-restore", async () => {
     const first = new Replica();
     first.set("kept");
     const bytes = snapshotOf(first);
@@ -94,7 +94,7 @@ describe("A restore through the log", () => {
       one.set("before");
       one.restore({ step: "begin", id: "r" });
       if (cut === 1) one.restore({ step: "chunk", id: "r", number: 0, bytes: bytes.subarray(0, 10) });
-      await two.follow(one);
+      await two.installSnapshotFrom(one);
       assert.equal(two.state.restoring, "r");
 
       const rest = cut === 1 ? bytes.subarray(10) : bytes;
@@ -109,20 +109,20 @@ describe("A restore through the log", () => {
     }
   });
 
-  it("is refused and forgotten when a piece is missing, when it is no snapshot, and when another one has begun", () => {
+  it("is rejected when a chunk is missing, the data is invalid or another restore has begun", () => {
     const replica = new Replica();
     replica.set("stays");
     const bytes = snapshotOf(replica);
-    const refused = (...steps: Parameters<Replica["restore"]>): void => {
+    const assertRejected = (...steps: Parameters<Replica["restore"]>): void => {
       const result = replica.restore(...steps) as { readonly kind: string };
       assert.equal(result.kind, "refused");
       assert.equal(replica.state.kv.get(key).value?.value, "stays");
     };
 
-    refused({ step: "begin", id: "a" }, { step: "chunk", id: "a", number: 1, bytes });
-    refused({ step: "begin", id: "b" }, { step: "chunk", id: "b", number: 0, bytes: Buffer.from([99, 0, 0, 0, 1, 1]) });
-    refused({ step: "begin", id: "c" }, { step: "chunk", id: "c", number: 0, bytes: bytes.subarray(0, 20) }, { step: "commit", id: "c", chunks: 1 });
-    refused({ step: "begin", id: "d" }, { step: "begin", id: "e" }, { step: "chunk", id: "d", number: 0, bytes });
+    assertRejected({ step: "begin", id: "a" }, { step: "chunk", id: "a", number: 1, bytes });
+    assertRejected({ step: "begin", id: "b" }, { step: "chunk", id: "b", number: 0, bytes: Buffer.from([99, 0, 0, 0, 1, 1]) });
+    assertRejected({ step: "begin", id: "c" }, { step: "chunk", id: "c", number: 0, bytes: bytes.subarray(0, 20) }, { step: "commit", id: "c", chunks: 1 });
+    assertRejected({ step: "begin", id: "d" }, { step: "begin", id: "e" }, { step: "chunk", id: "d", number: 0, bytes });
     assert.equal(replica.state.restoring, "e");
     replica.restore({ step: "abort", id: "e" });
     assert.equal(replica.state.restoring, undefined);

@@ -5,7 +5,7 @@ export const pause = async (): Promise<void> => undefined;
 
 export class Fixture {
   readonly store = new StateStore({ pause });
-  /** Time of the next command, less its index. */
+  /** Base timestamp. Each command's time is this plus the number of earlier commands. */
   now = 1001;
   #index = 0;
 

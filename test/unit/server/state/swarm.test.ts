@@ -5,7 +5,7 @@ import { StateStore, WatchSet } from "../../../../src/server/state/index.ts";
 import { Fixture, PLACED, pause, secret, type TaskPut, task } from "./swarm-fixture.ts";
 
 describe("the orchestrator's tables", () => {
-  it("keep indexes and times of a row, and find it by id and name", () => {
+  it("track a row's indexes and timestamps, and find it by ID and name", () => {
     const { store, write } = bound(new Fixture());
     write([secret("a", "db")]);
     write([secret("a", "db", 1)]);
@@ -14,7 +14,7 @@ describe("the orchestrator's tables", () => {
     assert.equal(view.idOf("secrets", "db"), "a");
   });
 
-  it("leave out what was decided on a row that has changed since", () => {
+  it("skip conflicting changes and report the reasons", () => {
     const { store, write } = bound(new Fixture());
     write([secret("a", "db")]);
     assert.deepEqual(write([secret("a", "x", 7), secret("b", "y", 3), secret("a", "z", 0), secret("c", "db", 0), secret("d", "new", 0)]).conflicts, [
@@ -29,7 +29,7 @@ describe("the orchestrator's tables", () => {
     );
   });
 
-  it("write a batch whole or not at all where that is asked, and let a name pass from one row to another in it", () => {
+  it("apply an atomic batch entirely or not at all, and allow moving a name within it", () => {
     const { store, write } = bound(new Fixture());
     write([secret("a", "db")]);
     assert.equal(write([secret("b", "other", 0), secret("a", "db", 9)], true).conflicts.length, 1);
@@ -38,7 +38,7 @@ describe("the orchestrator's tables", () => {
     assert.equal(store.swarm.view().idOf("secrets", "db"), "b");
   });
 
-  it("wake a node's agent for other work, not for what it reports itself", () => {
+  it("wake a node's agent for assignment changes but not for its own status reports", () => {
     const { store, write } = bound(new Fixture());
     write([task("t1", { nodeId: "n1" })]);
     let woken = 0;
@@ -61,7 +61,7 @@ describe("the orchestrator's tables", () => {
     assert.deepEqual(store.swarm.assignments("n1").value.tasks, []);
   });
 
-  it("hold once what tasks of a batch have in common", () => {
+  it("share equal specs among the tasks of a batch", () => {
     const fixture = new Fixture();
     fixture.write([task("a"), task("b"), task("c", { spec: { ForceUpdate: 1 } })]);
     const [a, b, c] = ["a", "b", "c"].map((id) => fixture.store.swarm.view().tasks.get(id)?.spec);
@@ -69,7 +69,7 @@ describe("the orchestrator's tables", () => {
     assert.equal(a, b);
   });
 
-  it("take what became of a task, and leave out what was decided on an earlier version of it", () => {
+  it("apply status reports and skip those for a stale or missing task", () => {
     const fixture = new Fixture();
     fixture.write([task("a", { nodeId: "n1" })]);
     const status = { ...PLACED.status, state: "running", at: 5 } as const;
@@ -82,7 +82,7 @@ describe("the orchestrator's tables", () => {
     assert.deepEqual({ spec, after, modifyIndex }, { spec: PLACED.spec, after: status, modifyIndex: 2 });
   });
 
-  it("tell a node only what has changed of its work, from which it knows all of it", () => {
+  it("send a node incremental changes from which it can rebuild its assignments", () => {
     const fixture = new Fixture();
     const { swarm } = fixture.store;
     fixture.write([task("a", { nodeId: "n1" }), task("b", { nodeId: "n1" }), task("c", { nodeId: "n1" })]);
@@ -97,11 +97,11 @@ describe("the orchestrator's tables", () => {
       ["b", "d"],
     );
     assert.deepEqual(withChanges(known.value, changes), swarm.assignments("n1").value);
-    // Somebody who knows another past has to ask for all of it.
+    // A node with a different base state must request the full assignments.
     assert.equal(withChanges({ ...known.value, tasks: [] }, changes), undefined);
   });
 
-  it("tell a node who is on the networks of its tasks, again when that changes, and nothing of others", () => {
+  it("report the members of a node's networks and wake it only when those change", () => {
     const { store, write } = bound(new Fixture());
     const network = (id: string): SwarmChange => ({
       table: "networks",
@@ -118,10 +118,10 @@ describe("the orchestrator's tables", () => {
       networks: [{ networkId, aliases: [], addresses }],
     });
     write([network("x"), network("y"), task("t1", on("x", "n1", "10.0.0.2/24")), task("t2", on("x", "n2", "10.0.0.3/24", "fd00::3/64"))]);
-    const members = (): unknown => store.swarm.networksOf("n1").value.networks.map((one) => [one.network.id, one.members]);
+    const members = (): unknown => store.swarm.nodeNetworks("n1").value.networks.map((one) => [one.network.id, one.members]);
     assert.deepEqual(members(), [["x", { n1: ["10.0.0.2"], n2: ["10.0.0.3 fd00::3"] }]]);
     const watch = new WatchSet();
-    store.swarm.networksOf("n1", watch);
+    store.swarm.nodeNetworks("n1", watch);
     let woken = 0;
     watch.wait(() => woken++);
     write([
@@ -134,7 +134,7 @@ describe("the orchestrator's tables", () => {
     assert.deepEqual(members(), [["x", { n1: ["10.0.0.2"] }]]);
   });
 
-  it("give a node a task of its own only when it was found to fit there", () => {
+  it("assign a task to its node only after the scheduler confirms that it fits", () => {
     const { store, write } = bound(new Fixture());
     write([task("t1", { nodeId: "n1", status: { ...PLACED.status, state: "pending" } })]);
     const watch = new WatchSet();
@@ -146,7 +146,7 @@ describe("the orchestrator's tables", () => {
     assert.equal(store.swarm.assignments("n1").value.tasks.length, 1);
   });
 
-  it("come back from a snapshot with all that is derived", async () => {
+  it("are restored from a snapshot with their indexes", async () => {
     const { store, write } = bound(new Fixture());
     write([secret("a", "db"), task("t1", { nodeId: "n1" }), task("t2")]);
     const chunks = [...store.snapshot().chunks()];

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { KvRead, KvWrite, TxnOp } from "../../../../src/model/index.ts";
-import { Bench, bytes, check, key, node, OTHER, SESSION, service } from "./harness.ts";
+import { StoreHarness, bytes, check, key, node, OTHER, SESSION, service } from "./harness.ts";
 
 const kv = (op: KvWrite | KvRead): TxnOp => ({ kind: "kv", op });
 const set = (name: string, value: string): TxnOp => kv({ verb: "set", key: key(name), value: bytes(value), flags: 0n });
 const get = (name: string): TxnOp => kv({ verb: "get", key: key(name) });
 
-function prepared(): Bench {
-  const bench = new Bench();
+function setUp(): StoreHarness {
+  const bench = new StoreHarness();
   bench.node();
   bench.service("web");
   bench.check("c");
@@ -18,13 +18,13 @@ function prepared(): Bench {
   bench.lock("l");
   return bench;
 }
-function errorsOf(bench: Bench, ...ops: readonly TxnOp[]): readonly string[] {
+function runForErrors(bench: StoreHarness, ...ops: readonly TxnOp[]): readonly string[] {
   return bench.run("txn", { ops }).errors.map(({ opIndex, what }) => `${opIndex}: ${what}`);
 }
 
-describe("transactions (Consul api-docs, txn)", () => {
-  it("does all at one index, each seeing those before; writes give no value", () => {
-    const bench = prepared();
+describe("transactions", () => {
+  it("applies operations in order at one index and omits values from write results", () => {
+    const bench = setUp();
     const { results, errors } = bench.run("txn", {
       ops: [set("t/1", "x"), get("t/1"), set("t/2", "y"), kv({ verb: "get-tree", prefix: key("t/") }), kv({ verb: "delete", key: key("a") })],
     });
@@ -43,15 +43,15 @@ describe("transactions (Consul api-docs, txn)", () => {
     assert.equal(bench.store.kv.get(key("a")).value, undefined);
   });
 
-  it("undoes all when one fails, wakes nobody, tells nothing, and names every failure", () => {
-    const bench = prepared();
+  it("rolls back on failure without wake-ups or events, and reports every error", () => {
+    const bench = setUp();
     bench.events.length = 0;
     const before = bench.store.stateHash();
-    let answer: unknown;
+    let result: unknown;
     const woken = bench.wakes(
       (watch) => [bench.store.kv.list(key(""), watch), bench.store.catalog.nodes({}, watch), bench.store.sessions.list(watch)],
       () => {
-        answer = bench.run("txn", {
+        result = bench.run("txn", {
           ops: [
             set("a", "2"),
             get("no"),
@@ -64,7 +64,7 @@ describe("transactions (Consul api-docs, txn)", () => {
       },
     );
 
-    assert.deepEqual(answer, {
+    assert.deepEqual(result, {
       results: [],
       errors: [
         { opIndex: 1, what: `key "no" doesn't exist` },
@@ -109,17 +109,17 @@ describe("transactions (Consul api-docs, txn)", () => {
     ["check cas", { kind: "check", verb: "cas", check: check("c"), index: 9 }, 'failed to set check "c" on node "n1", index is stale'],
     ["check delete-cas", { kind: "check", verb: "delete-cas", check: check("c"), index: 9 }, 'failed to delete check "c" on node "n1", index is stale'],
   ];
-  for (const [say, op, what] of failures) {
-    it(`says what is wrong with ${say}, in Consul's words`, () => {
-      const bench = prepared();
+  for (const [title, op, what] of failures) {
+    it(`reports Consul's error for ${title}`, () => {
+      const bench = setUp();
       const before = bench.store.stateHash();
-      assert.deepEqual(errorsOf(bench, set("new", "x"), op), [`1: ${what}`]);
+      assert.deepEqual(runForErrors(bench, set("new", "x"), op), [`1: ${what}`]);
       assert.equal(bench.store.stateHash(), before);
     });
   }
 
-  it("gives nodes, services and checks as they stand after it", () => {
-    const bench = prepared();
+  it("returns nodes, services and checks as written", () => {
+    const bench = setUp();
     const { results, errors } = bench.run("txn", {
       ops: [
         { kind: "node", verb: "set", node: node("m", { id: "aaaa1111-bbbb-2222-cccc-333344445555" }), index: 0 },
@@ -137,13 +137,13 @@ describe("transactions (Consul api-docs, txn)", () => {
       results.map((result) => result.kind),
       ["node", "service", "check", "node"],
     );
-    const made = results[2];
-    assert.ok(made?.kind === "check");
-    assert.deepEqual([made.check.status, made.check.serviceName, made.check.serviceTags, made.check.createIndex], ["critical", "api", ["t"], bench.index]);
+    const checkResult = results[2];
+    assert.ok(checkResult?.kind === "check");
+    assert.deepEqual([checkResult.check.status, checkResult.check.serviceName, checkResult.check.serviceTags, checkResult.check.createIndex], ["critical", "api", ["t"], bench.index]);
   });
 
-  it("reads by the same code, without writing", () => {
-    const bench = prepared();
+  it("runs read-only transactions without changing the state", () => {
+    const bench = setUp();
     const before = bench.store.stateHash();
     assert.deepEqual(bench.store.readTxn([get("a"), kv({ verb: "check-session", key: key("l"), session: SESSION })]).value.errors, []);
     assert.deepEqual(bench.store.readTxn([get("no")]).value.errors, [{ opIndex: 0, what: `key "no" doesn't exist` }]);
@@ -151,29 +151,29 @@ describe("transactions (Consul api-docs, txn)", () => {
     assert.throws(() => bench.store.readTxn([set("a", "b")]), /read-only transaction/);
   });
 
-  it("says nothing of a cas on a node or check that is refused after its condition held (seen on Consul 1.8.7)", () => {
-    const bench = prepared();
+  it("reports no error for a cas that is rejected after its index check, like Consul 1.8.7", () => {
+    const bench = setUp();
     const orphan = { ...check("orphan"), node: "nowhere" };
 
     assert.deepEqual(bench.run("txn", { ops: [{ kind: "check", verb: "cas", index: 0, check: orphan }] }), { results: [], errors: [] });
-    assert.deepEqual(errorsOf(bench, { kind: "check", verb: "set", index: 0, check: orphan }), ["0: Missing node registration"]);
+    assert.deepEqual(runForErrors(bench, { kind: "check", verb: "set", index: 0, check: orphan }), ["0: Missing node registration"]);
   });
 
-  it("names what is wrong with a node's id that it is asked to read", () => {
-    const bench = prepared();
-    const odd = { ...node("n9"), id: "bad" };
+  it("reports an invalid node ID in a get", () => {
+    const bench = setUp();
+    const invalid = { ...node("n9"), id: "bad" };
 
-    assert.deepEqual(errorsOf(bench, { kind: "node", verb: "get", index: 0, node: odd }), [
+    assert.deepEqual(runForErrors(bench, { kind: "node", verb: "get", index: 0, node: invalid }), [
       "0: node lookup by ID failed, wrong UUID: uuid string is wrong length for 'bad'",
     ]);
   });
 
-  it("refuses metadata of a service that Consul refuses", () => {
-    const bench = prepared();
-    const odd = { ...service("web"), meta: { "a b": "1" } };
+  it("rejects service metadata that Consul rejects", () => {
+    const bench = setUp();
+    const invalid = { ...service("web"), meta: { "a b": "1" } };
 
-    assert.deepEqual(errorsOf(bench, { kind: "service", verb: "set", index: 0, service: odd }), [
-      `0: Invalid Service Meta for node ${odd.node} and serviceID ${odd.id}: Couldn't load metadata pair ('a b', '1'): Key contains invalid characters`,
+    assert.deepEqual(runForErrors(bench, { kind: "service", verb: "set", index: 0, service: invalid }), [
+      `0: Invalid Service Meta for node ${invalid.node} and serviceID ${invalid.id}: Couldn't load metadata pair ('a b', '1'): Key contains invalid characters`,
     ]);
   });
 });

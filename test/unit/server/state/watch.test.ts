@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { WatchSet } from "../../../../src/server/state/index.ts";
-import { Bench, key, OTHER, SESSION } from "./harness.ts";
+import { StoreHarness, key, OTHER, SESSION } from "./harness.ts";
 
-type Read = (bench: Bench) => (watch: WatchSet) => unknown;
-type Change = (bench: Bench) => void;
+type Read = (bench: StoreHarness) => (watch: WatchSet) => unknown;
+type Change = (bench: StoreHarness) => void;
 
-function prepared(): Bench {
-  const bench = new Bench();
+function setUp(): StoreHarness {
+  const bench = new StoreHarness();
   bench.node("n1");
   bench.node("n2");
   bench.service("web");
@@ -47,71 +47,71 @@ const health: Read = (bench) => (watch) => bench.store.health.serviceNodes(web, 
 const catalog: Read = (bench) => (watch) => bench.store.catalog.serviceNodes(web, watch);
 
 const CASES: readonly (readonly [say: string, read: Read, change: Change, wakes: boolean])[] = [
-  ["a key, written", get("d/1"), set("d/1"), true],
-  ["a key, deleted", get("d/1"), (bench) => bench.remove("d/1"), true],
-  ["a key, deleted with its folder", get("d/1"), (bench) => bench.write({ verb: "delete-tree", prefix: key("d/") }), true],
-  ["a key, the same again", get("d/1"), (bench) => bench.set("d/1"), false],
-  ["a key, another one written", get("d/1"), set("d/2"), false],
-  ["a key, a longer one written", get("d/1"), set("d/11"), false],
-  ["a key, another folder deleted", get("d/1"), (bench) => bench.write({ verb: "delete-tree", prefix: key("e") }), false],
+  ["a watched key is written", get("d/1"), set("d/1"), true],
+  ["a watched key is deleted", get("d/1"), (bench) => bench.remove("d/1"), true],
+  ["a watched key is deleted with its tree", get("d/1"), (bench) => bench.write({ verb: "delete-tree", prefix: key("d/") }), true],
+  ["a watched key is set to the same value", get("d/1"), (bench) => bench.set("d/1"), false],
+  ["a different key is written", get("d/1"), set("d/2"), false],
+  ["a key that extends the watched key is written", get("d/1"), set("d/11"), false],
+  ["an unrelated tree is deleted", get("d/1"), (bench) => bench.write({ verb: "delete-tree", prefix: key("e") }), false],
   [
-    "a key, a lock refused",
+    "a lock on a watched key is rejected",
     get("d/1"),
     (bench) => bench.run("kv.write", { verb: "lock", key: key("d/1"), value: Buffer.of(), flags: 0n, session: OTHER }),
     false,
   ],
-  ["a missing key, created", get("d/3"), set("d/3"), true],
-  ["a missing key, another folder", get("d/3"), set("e/1"), false],
-  ["a prefix, a key changed", list("d/"), set("d/2"), true],
-  ["a prefix, a new key", list("d/"), set("d/3"), true],
-  ["a prefix, a key deleted", list("d/"), (bench) => bench.remove("d/1"), true],
-  ["a prefix, a folder in it deleted", list("d"), (bench) => bench.write({ verb: "delete-tree", prefix: key("d/") }), true],
-  ["a prefix, a folder above it deleted", list("d/1"), (bench) => bench.write({ verb: "delete-tree", prefix: key("d") }), true],
-  ["a prefix, another folder", list("d/"), set("e/1"), false],
-  ["a prefix, a key that is shorter", list("d/"), set("d"), false],
-  ["keys, a value changed", keys("d/"), set("d/2"), true],
-  ["everything, any key", list(""), set("e/1"), true],
-  ["an unused prefix, its first key", list("x/"), set("x/1"), true],
-  ["an unused prefix, any key, as nothing begins like it", list("x/"), set("e/1"), true],
-  ["an emptied prefix, its first key", list("gone/"), set("gone/1"), true],
-  ["a key, a node registered", get("d/1"), (bench) => bench.node("n3"), false],
+  ["a missing watched key is created", get("d/3"), set("d/3"), true],
+  ["a write is unrelated to a missing watched key", get("d/3"), set("e/1"), false],
+  ["a key under a watched prefix changes", list("d/"), set("d/2"), true],
+  ["a key is created under a watched prefix", list("d/"), set("d/3"), true],
+  ["a key under a watched prefix is deleted", list("d/"), (bench) => bench.remove("d/1"), true],
+  ["a tree inside a watched prefix is deleted", list("d"), (bench) => bench.write({ verb: "delete-tree", prefix: key("d/") }), true],
+  ["a tree that contains a watched prefix is deleted", list("d/1"), (bench) => bench.write({ verb: "delete-tree", prefix: key("d") }), true],
+  ["a key outside a watched prefix is written", list("d/"), set("e/1"), false],
+  ["a key shorter than a watched prefix is written", list("d/"), set("d"), false],
+  ["a value changes under a watched key listing", keys("d/"), set("d/2"), true],
+  ["any key is written under the empty prefix", list(""), set("e/1"), true],
+  ["an unused prefix gets its first key", list("x/"), set("x/1"), true],
+  ["any key is written and the watched prefix has no neighbors", list("x/"), set("e/1"), true],
+  ["an emptied prefix gets a key again", list("gone/"), set("gone/1"), true],
+  ["a node is registered while a key is watched", get("d/1"), (bench) => bench.node("n3"), false],
 
-  ["a session, destroyed", (b) => (w) => b.store.sessions.get(SESSION, w), (bench) => bench.run("session.destroy", { id: SESSION }), true],
-  ["a session, another made", (b) => (w) => b.store.sessions.get(SESSION, w), (bench) => bench.session({ id: OTHER }), false],
-  ["sessions, another made", (b) => (w) => b.store.sessions.list(w), (bench) => bench.session({ id: OTHER }), true],
-  ["sessions of a node, one made there", (b) => (w) => b.store.sessions.node("N1", w), (bench) => bench.session({ id: OTHER }), true],
-  ["sessions of a node, one made elsewhere", (b) => (w) => b.store.sessions.node("n1", w), (bench) => bench.session({ id: OTHER, node: "n2" }), false],
+  ["a watched session is destroyed", (b) => (w) => b.store.sessions.get(SESSION, w), (bench) => bench.run("session.destroy", { id: SESSION }), true],
+  ["a session other than the watched one is created", (b) => (w) => b.store.sessions.get(SESSION, w), (bench) => bench.session({ id: OTHER }), false],
+  ["a session is added to the watched list", (b) => (w) => b.store.sessions.list(w), (bench) => bench.session({ id: OTHER }), true],
+  ["a session is created on the watched node", (b) => (w) => b.store.sessions.node("N1", w), (bench) => bench.session({ id: OTHER }), true],
+  ["a session is created on another node", (b) => (w) => b.store.sessions.node("n1", w), (bench) => bench.session({ id: OTHER, node: "n2" }), false],
 
-  ["a service, another instance", catalog, (bench) => bench.service("web", { node: "n2" }), true],
-  ["a service, another service", catalog, (bench) => bench.service("cache"), false],
-  ["a service, a check of its node", health, (bench) => bench.check("c1", { status: "warning" }), true],
-  ["a service, its own check", health, (bench) => bench.check("cw", { serviceId: "web", status: "warning" }), true],
-  ["a service, the same check again", health, (bench) => bench.check("cw", { serviceId: "web" }), false],
-  ["a service, a check of another node", health, (bench) => bench.check("c9", { node: "n2" }), false],
-  ["a service, the address of its node", health, (bench) => bench.node("n1", { address: "10.9.9.9" }), true],
-  ["a service, its node deregistered", health, (bench) => bench.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "" }), true],
-  ["a node, a service on it", nodeServices, (bench) => bench.service("cache"), true],
-  ["a node, a service elsewhere", nodeServices, (bench) => bench.service("cache", { node: "n2" }), false],
-  ["nodes, one more", (b) => (w) => b.store.catalog.nodes({}, w), (bench) => bench.node("n3"), true],
-  ["nodes, a service", (b) => (w) => b.store.catalog.nodes({}, w), (bench) => bench.service("cache"), false],
-  ["services, one more", (b) => (w) => b.store.catalog.services({}, w), (bench) => bench.service("cache"), true],
-  ["checks of a node, one changed", (b) => (w) => b.store.health.node("n1", w), (bench) => bench.check("c1", { output: "x" }), true],
-  ["checks of a node, another's", (b) => (w) => b.store.health.node("n1", w), (bench) => bench.check("c1", { node: "n2" }), false],
+  ["a watched service gets another instance", catalog, (bench) => bench.service("web", { node: "n2" }), true],
+  ["a different service is registered", catalog, (bench) => bench.service("cache"), false],
+  ["a node check of a watched service changes", health, (bench) => bench.check("c1", { status: "warning" }), true],
+  ["a check of a watched service changes", health, (bench) => bench.check("cw", { serviceId: "web", status: "warning" }), true],
+  ["a check of a watched service is rewritten unchanged", health, (bench) => bench.check("cw", { serviceId: "web" }), false],
+  ["a check changes on a node without the watched service", health, (bench) => bench.check("c9", { node: "n2" }), false],
+  ["the node of a watched service changes its address", health, (bench) => bench.node("n1", { address: "10.9.9.9" }), true],
+  ["the node of a watched service is deregistered", health, (bench) => bench.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "" }), true],
+  ["a service is registered on the watched node", nodeServices, (bench) => bench.service("cache"), true],
+  ["a service is registered on another node", nodeServices, (bench) => bench.service("cache", { node: "n2" }), false],
+  ["a node is added to the watched list", (b) => (w) => b.store.catalog.nodes({}, w), (bench) => bench.node("n3"), true],
+  ["a service is registered while nodes are watched", (b) => (w) => b.store.catalog.nodes({}, w), (bench) => bench.service("cache"), false],
+  ["a service is added to the watched list", (b) => (w) => b.store.catalog.services({}, w), (bench) => bench.service("cache"), true],
+  ["a check of the watched node changes", (b) => (w) => b.store.health.node("n1", w), (bench) => bench.check("c1", { output: "x" }), true],
+  ["a check of another node changes", (b) => (w) => b.store.health.node("n1", w), (bench) => bench.check("c1", { node: "n2" }), false],
   [
-    "checks of a service, one of another",
+    "a check of another service changes",
     (b) => (w) => b.store.health.checks("web", {}, w),
     (bench) => bench.check("x", { node: "n2", serviceId: "db" }),
     false,
   ],
-  ["critical checks, one turns", (b) => (w) => b.store.health.state("critical", {}, w), (bench) => bench.check("c1", { status: "critical" }), true],
-  ["passing checks, one leaves", (b) => (w) => b.store.health.state("passing", {}, w), (bench) => bench.check("c1", { status: "critical" }), true],
-  ["critical checks, one passes on", (b) => (w) => b.store.health.state("critical", {}, w), (bench) => bench.check("c8"), false],
+  ["a check enters the watched status", (b) => (w) => b.store.health.state("critical", {}, w), (bench) => bench.check("c1", { status: "critical" }), true],
+  ["a check leaves the watched status", (b) => (w) => b.store.health.state("passing", {}, w), (bench) => bench.check("c1", { status: "critical" }), true],
+  ["a passing check is added while critical checks are watched", (b) => (w) => b.store.health.state("critical", {}, w), (bench) => bench.check("c8"), false],
 ];
 
 describe("WatchSet", () => {
-  for (const [say, read, change, wakes] of CASES) {
-    it(`${wakes ? "wakes" : "sleeps on"}: ${say}`, () => {
-      const bench = prepared();
+  for (const [title, read, change, wakes] of CASES) {
+    it(`${wakes ? "wakes" : "does not wake"} when ${title}`, () => {
+      const bench = setUp();
       assert.equal(
         bench.wakes(read(bench), () => change(bench)),
         wakes,
@@ -119,19 +119,19 @@ describe("WatchSet", () => {
     });
   }
 
-  it("never misses: where it sleeps, value and index are what they were", () => {
-    for (const [say, read, change, wakes] of CASES.filter(([, , , expected]) => !expected)) {
-      const bench = prepared();
+  it("never misses a change: the value is unchanged whenever it does not wake", () => {
+    for (const [title, read, change, wakes] of CASES.filter(([, , , expected]) => !expected)) {
+      const bench = setUp();
       const none = new WatchSet();
       const before = read(bench)(none) as { index: number; value: unknown };
       change(bench);
       const after = read(bench)(new WatchSet()) as { index: number; value: unknown };
-      assert.deepEqual(after.value, before.value, `${say} ${wakes}`);
+      assert.deepEqual(after.value, before.value, `${title} ${wakes}`);
     }
   });
 
-  it("wakes once for many changes of a turn, at its end", () => {
-    const bench = new Bench();
+  it("wakes once after a batch of changes is applied", () => {
+    const bench = new StoreHarness();
     const watch = new WatchSet();
     bench.store.kv.list(key(""), watch);
     bench.store.kv.get(key("a"), watch);
@@ -147,33 +147,33 @@ describe("WatchSet", () => {
     assert.equal(woken, 1);
   });
 
-  it("says nothing once disarmed, also by another waiter's wake, and leaves nothing behind", () => {
-    const bench = new Bench();
+  it("does not fire after disposal, even from another waiter's callback, and leaks no watches", () => {
+    const bench = new StoreHarness();
     const arm = (wake: () => void): Disposable => {
       const watch = new WatchSet();
       bench.store.kv.list(key("a"), watch);
       bench.store.catalog.nodes({}, watch);
       return watch.wait(wake);
     };
-    const told: string[] = [];
+    const fired: string[] = [];
     const first = arm(() => {
-      told.push("first");
+      fired.push("first");
       second[Symbol.dispose]();
     });
-    const second = arm(() => told.push("second"));
-    arm(() => told.push("third"))[Symbol.dispose]();
+    const second = arm(() => fired.push("second"));
+    arm(() => fired.push("third"))[Symbol.dispose]();
     bench.set("a");
-    assert.deepEqual(told, ["first"]);
+    assert.deepEqual(fired, ["first"]);
     first[Symbol.dispose]();
     assert.equal(bench.store.hub.watched, 0);
   });
 
-  it("must be armed in the turn of its reads, since it would miss what came between", () => {
-    const bench = new Bench();
+  it("throws unless it is armed in the same tick as its reads", () => {
+    const bench = new StoreHarness();
     const watch = new WatchSet();
     bench.store.kv.get(key("a"), watch);
     bench.set("a");
-    assert.throws(() => watch.wait(() => {}), /armed in the turn of its reads/);
+    assert.throws(() => watch.wait(() => {}), /armed in the same tick as its reads/);
     assert.throws(() => new WatchSet().wait(() => {}), /armed after a read/);
   });
 });

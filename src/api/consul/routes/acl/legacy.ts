@@ -112,7 +112,7 @@ export const legacyRoutes: readonly Route[] = [
     answers: { 200: "The rules", 400: "They cannot be read" },
     handle: async (call, { access }) => {
       const may = await access.authorizer(call.token);
-      need(may, may.allowsWhole("acl", "read"));
+      need(may, may.allowsGlobal("acl", "read"));
       return translated(call.body.toString("utf8"));
     },
   }),
@@ -161,7 +161,7 @@ function isAllowed(may: Authorizer, { resource, segment, access }: Asked): boole
     case "host":
     case "keyring":
     case "operator":
-      return may.allowsWhole(resource, access === "write" ? "write" : "read");
+      return may.allowsGlobal(resource, access === "write" ? "write" : "read");
     case "agent":
     case "event":
     case "key":

@@ -9,7 +9,7 @@ import {
   lanServerTags,
   parseServerTags,
   poolFiles,
-  userEventMeans,
+  userEventMatches,
   wanGuard,
   wanName,
   wanServerTags,
@@ -22,8 +22,8 @@ const SERVER = { datacenter: "dc1", id: "id-1", port: 8300 };
 const node = (name: string, tags: ReadonlyMap<string, string>, gone = false): Candidate => ({ name, ip: "10.0.0.1", port: 8301, tags, gone });
 const withTag = (tags: ReadonlyMap<string, string>, tag: string, value: string): ReadonlyMap<string, string> => new Map([...tags, [tag, value]]);
 
-describe("tags of Consul's agents", () => {
-  it("make a server of whom they say so, and of nobody with a tag that cannot be read", () => {
+describe("Consul agent tags", () => {
+  it("parse as server info only if all tags are valid", () => {
     const tags = lanServerTags({ ...SERVER, wanJoinPort: 8302, expect: 3 });
     const info = parseServerTags({ name: "a", ip: "10.0.0.1", tags, status: "alive" });
     assert.deepEqual([info?.port, info?.wanJoinPort, info?.expect, info?.bootstrap, info?.featureFlags.get("fs")], [8300, 8302, 3, false, 1]);
@@ -42,7 +42,7 @@ describe("tags of Consul's agents", () => {
       assert.equal(parseServerTags({ name: "a", ip: "10.0.0.1", tags: withTag(tags, tag, value), status: "alive" }), undefined, tag);
   });
 
-  it("say who may join which pool", () => {
+  it("determine which nodes may join each pool", () => {
     const guard = lanGuard({ datacenter: "dc1", name: "us", id: "ours" });
     const client = clientTags({ datacenter: "dc1", id: "theirs" });
     assert.equal(guard.refuse(node("a", client)), undefined);
@@ -72,13 +72,13 @@ describe("tags of Consul's agents", () => {
     assert.equal(guard.refuse(clone), undefined);
   });
 
-  it("belong to files under Consul's names", () => {
+  it("use Consul's file names for pool state", () => {
     assert.deepEqual(poolFiles("/d", "wan"), { snapshot: "/d/serf/remote.snapshot", keyring: "/d/serf/remote.keyring" });
   });
 });
 
-describe("Consul's user events", () => {
-  it("are read as a real agent sends them, and read back as they are written", () => {
+describe("Consul user events", () => {
+  it("decode from a real agent's messages and round-trip", () => {
     const captured = messages.messages.map((each) => Buffer.from(each.hex, "hex")).filter((bytes) => bytes.includes("consul:event:"));
     assert.ok(captured.length > 0);
     for (const bytes of captured) {
@@ -96,7 +96,7 @@ describe("Consul's user events", () => {
       assert.equal(decodeUserEvent({ name: "consul:event:x", payload }), undefined);
   });
 
-  it("mean an agent by its name and by the tags of one of its services", () => {
+  it("match an agent by node name, service and service tag", () => {
     const agent = {
       node: "web-1",
       services: [
@@ -104,8 +104,8 @@ describe("Consul's user events", () => {
         { name: "db", tags: ["green"] },
       ],
     };
-    const means = (nodeFilter: string, serviceFilter = "", tagFilter = ""): boolean => userEventMeans({ nodeFilter, serviceFilter, tagFilter }, agent);
-    assert.ok(means("") && means("^web") && means("", "db") && means("", "web", "bl.e"));
-    assert.ok(!means("^db") && !means("", "nothing") && !means("", "web", "green") && !means("(") && !means("", "(") && !means("", "web", "("));
+    const matches = (nodeFilter: string, serviceFilter = "", tagFilter = ""): boolean => userEventMatches({ nodeFilter, serviceFilter, tagFilter }, agent);
+    assert.ok(matches("") && matches("^web") && matches("", "db") && matches("", "web", "bl.e"));
+    assert.ok(!matches("^db") && !matches("", "nothing") && !matches("", "web", "green") && !matches("(") && !matches("", "(") && !matches("", "web", "("));
   });
 });

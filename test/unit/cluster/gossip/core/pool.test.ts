@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { LAN } from "../../../../../src/cluster/gossip/core/index.ts";
 import { Pool } from "../sim/pool.ts";
 
-const formed = (size: number, seed: number, loss = 0): Pool => {
+const createConvergedPool = (size: number, seed: number, loss = 0): Pool => {
   const pool = new Pool({ seed, size, timing: LAN, loss });
   pool.joinAll();
   assert.ok(
@@ -13,32 +13,32 @@ const formed = (size: number, seed: number, loss = 0): Pool => {
   return pool;
 };
 
-describe("a pool of members", () => {
+describe("a simulated gossip pool", () => {
   for (const size of [2, 3, 10, 60]) {
     it(`of ${size} converges from one seed member and stays quiet`, () => {
-      const pool = formed(size, size);
+      const pool = createConvergedPool(size, size);
       pool.run(60_000);
       assert.equal(pool.notes.get("suspected") ?? 0, 0);
       assert.ok(pool.converged());
     });
   }
 
-  it("tells news at once after a pause without rounds of gossip", () => {
-    const pool = formed(3, 1);
+  it("gossips an update immediately after skipping idle rounds", () => {
+    const pool = createConvergedPool(3, 1);
     pool.run(30_000);
     const { core } = pool.node(0);
     assert.ok(
       pool.run(5_000, () => core.dueMs < pool.nowMs && core.quietDueMs > pool.nowMs),
-      "a round is left out",
+      "a gossip round is skipped",
     );
 
     pool.update(0);
     assert.ok(core.quietDueMs <= pool.nowMs);
   });
 
-  it("sees a killed member fail everywhere, no sooner than the shortest suspicion (SWIM §4.2)", () => {
+  it("detects a killed member on all nodes, no sooner than the minimum suspicion timeout (SWIM §4.2)", () => {
     for (let seed = 1; seed <= 8; seed++) {
-      const pool = formed(7, seed);
+      const pool = createConvergedPool(7, seed);
       const killedAt = pool.nowMs;
       pool.kill(3);
       assert.ok(
@@ -50,8 +50,8 @@ describe("a pool of members", () => {
     }
   });
 
-  it("tells a leaver from a dead one at once", () => {
-    const pool = formed(10, 5);
+  it("quickly marks a departing member as left rather than dead", () => {
+    const pool = createConvergedPool(10, 5);
     const from = pool.nowMs;
     pool.leave(4);
     assert.ok(pool.run(10_000, () => pool.allSee("m4", ["left"])));
@@ -59,8 +59,8 @@ describe("a pool of members", () => {
     assert.deepEqual(new Set(pool.events.filter(({ atMs, member }) => atMs > from && member === "m4").map(({ change }) => change)), new Set(["leave:left"]));
   });
 
-  it("takes a restarted process back under its old name: it refutes what is said of its past", () => {
-    const pool = formed(5, 9);
+  it("readmits a restarted member after it refutes its earlier death", () => {
+    const pool = createConvergedPool(5, 9);
     pool.kill(2);
     assert.ok(pool.run(60_000, () => pool.allSee("m2", ["dead"])));
     pool.restart(2, 0);
@@ -68,9 +68,9 @@ describe("a pool of members", () => {
     assert.ok((pool.node(2).core.member("m2")?.incarnation ?? 0) > 1);
   });
 
-  it("does not accuse because of a stall of its own, and a stalled member refutes when it wakes (Lifeguard §III)", () => {
+  it("declares no member dead after a short stall (Lifeguard §III)", () => {
     for (let seed = 1; seed <= 8; seed++) {
-      const pool = formed(8, seed);
+      const pool = createConvergedPool(8, seed);
       pool.stall(1, 3_000);
       pool.run(20_000);
       assert.equal(pool.events.filter(({ change }) => change === "leave:dead").length, 0, `seed=${seed}`);
@@ -78,24 +78,24 @@ describe("a pool of members", () => {
     }
   });
 
-  it("fails nobody at a quarter of all datagrams lost, since streams get through", () => {
+  it("declares no member dead at 25% UDP loss while TCP works", () => {
     for (let seed = 1; seed <= 4; seed++) {
-      const pool = formed(10, seed, 0.25);
+      const pool = createConvergedPool(10, seed, 0.25);
       pool.run(120_000);
       assert.equal(pool.events.filter(({ change }) => change === "leave:dead").length, 0, `seed=${seed}`);
     }
   });
 
-  it("declares the other side of a cut dead on both sides", () => {
-    const pool = formed(8, 3);
+  it("declares members across a partition dead", () => {
+    const pool = createConvergedPool(8, 3);
     pool.cut((from, to) => from < 4 !== to < 4);
     assert.ok(pool.run(120_000, () => [4, 5, 6, 7].every((at) => pool.node(0).core.member(`m${at}`)?.state === "dead")));
     assert.ok([1, 2, 3].every((at) => pool.node(0).core.member(`m${at}`)?.state === "alive"));
   });
 
-  it("gives one trace for one seed", () => {
+  it("is deterministic for a seed", () => {
     const trace = (seed: number): string => {
-      const pool = formed(20, seed);
+      const pool = createConvergedPool(20, seed);
       pool.kill(7);
       pool.run(60_000);
       return JSON.stringify([pool.events, pool.datagrams, pool.bytes]);

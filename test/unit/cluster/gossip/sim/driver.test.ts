@@ -13,7 +13,7 @@ import { CALM } from "../../../../sim/weather.ts";
 
 const SIZE = 5;
 
-/** Whole drivers on virtual ports. */
+/** Runs complete gossip pools on a simulated platform. */
 class World {
   readonly scheduler = new Scheduler();
   readonly random: SimRandom;
@@ -54,12 +54,12 @@ class World {
     assert.ok(done(), what);
   }
 
-  /** Whether everybody who runs sees member `at` so. */
-  see(at: number, status: string): boolean {
+  /** Returns whether all other running nodes see member `at` with this status. */
+  allSee(at: number, status: string): boolean {
     return [...this.pools].every(([other, pool]) => other === at || pool.member(`n${at}`)?.status === status);
   }
 
-  /** What it wrote down is gone. */
+  /** Deletes a node's files. */
   wipe(at: number): void {
     this.#images.delete(at);
   }
@@ -70,19 +70,19 @@ class World {
   }
 }
 
-async function formed(seed: number, timing = LAN): Promise<World> {
+async function createConvergedWorld(seed: number, timing = LAN): Promise<World> {
   const world = new World(seed, timing);
   for (let at = 0; at < SIZE; at++) world.start(at);
   await world.until("all have started", 5_000, () => world.pools.size === SIZE);
   for (const pool of world.pools.values()) void pool.join(["10.0.0.1"]);
-  await world.until("all see all", 30_000, () => [...world.pools.keys()].every((at) => world.see(at, "alive")));
+  await world.until("all members see each other", 30_000, () => [...world.pools.keys()].every((at) => world.allSee(at, "alive")));
   return world;
 }
 
-describe("whole drivers on virtual ports", () => {
+describe("gossip pools on a simulated platform", () => {
   for (const seed of [1, 2, 3]) {
-    it(`form, bear a stall, and take a killed member back by what it remembers, seed=${seed}`, async () => {
-      const world = await formed(seed);
+    it(`converge, tolerate a stall and readmit a killed member from its snapshot, seed=${seed}`, async () => {
+      const world = await createConvergedWorld(seed);
       const failed: string[] = [];
       for (const pool of world.pools.values()) pool.onMember(({ change, member }) => void (change === "failed" && failed.push(member.name)));
       await world.scheduler.run(5_000);
@@ -92,11 +92,11 @@ describe("whole drivers on virtual ports", () => {
       assert.deepEqual(failed, []);
 
       world.kill(2);
-      await world.until("it has failed", 60_000, () => world.see(2, "failed"));
+      await world.until("it has failed", 60_000, () => world.allSee(2, "failed"));
       world.start(2);
-      await world.until("it is back", 60_000, () => world.pools.has(2) && world.see(2, "alive"));
+      await world.until("it is back", 60_000, () => world.pools.has(2) && world.allSee(2, "alive"));
       await world.until(
-        "and sees them",
+        "the restarted member sees all others",
         60_000,
         () =>
           world.pools
@@ -108,35 +108,35 @@ describe("whole drivers on virtual ports", () => {
       const cuts = [0, 1, 2].flatMap((a) =>
         [3, 4].flatMap((b) => [world.links.cut(`10.0.0.${a + 1}`, `10.0.0.${b + 1}`), world.links.cut(`10.0.0.${b + 1}`, `10.0.0.${a + 1}`)]),
       );
-      await world.until("the two sides of a cut fail each other", 180_000, () =>
+      await world.until("members across the partition are marked failed", 180_000, () =>
         [3, 4].every((at) => world.pools.get(0)?.member(`n${at}`)?.status === "failed"),
       );
       for (const cut of cuts) cut[Symbol.dispose]();
-      await world.until("they find each other once it is mended", 300_000, () => [0, 1, 2, 3, 4].every((at) => world.see(at, "alive")));
+      await world.until("the pool converges after the partition heals", 300_000, () => [0, 1, 2, 3, 4].every((at) => world.allSee(at, "alive")));
 
       void world.pools.get(3)?.leave();
-      await world.until("who leaves has left", 20_000, () => world.see(3, "left"));
+      await world.until("the departing member is marked left", 20_000, () => world.allSee(3, "left"));
     });
   }
 
-  it("come back to those who had failed when the last process ended, if nobody else is left", async () => {
-    const world = await formed(9);
+  it("rejoin through previously failed members when no others remain", async () => {
+    const world = await createConvergedWorld(9);
     for (const at of [2, 3, 4]) world.kill(at);
-    await world.until("the others see it", 60_000, () => [2, 3, 4].every((at) => world.see(at, "failed")));
+    await world.until("the others see it", 60_000, () => [2, 3, 4].every((at) => world.allSee(at, "failed")));
     for (const at of [0, 1]) world.kill(at);
     world.wipe(3);
     for (const at of [0, 3]) world.start(at);
-    await world.until("they meet", 60_000, () => world.pools.size === 2 && world.see(0, "alive") && world.see(3, "alive"));
+    await world.until("they meet", 60_000, () => world.pools.size === 2 && world.allSee(0, "alive") && world.allSee(3, "alive"));
   });
 
   for (const [name, timing, withinMs] of [
     ["LAN", LAN, 2_000],
     ["WAN", WAN, 3_500],
   ] as const)
-    it(`leave a ${name} pool of ${SIZE} within ${withinMs} ms, and all others know, whatever is lost on the way`, async () => {
+    it(`leave a ${name} pool of ${SIZE} within ${withinMs} ms and notify all members despite packet loss`, async () => {
       let known = 0;
       for (let seed = 1; seed <= 20; seed++) {
-        const world = await formed(seed, timing);
+        const world = await createConvergedWorld(seed, timing);
         const from = world.scheduler.now;
         let goneMs = Number.POSITIVE_INFINITY;
         void world.pools
@@ -146,9 +146,9 @@ describe("whole drivers on virtual ports", () => {
             goneMs = world.scheduler.now - from;
           });
         await world.until("it is gone", 20_000, () => goneMs <= withinMs);
-        if (world.see(3, "left")) known++;
-        await world.until("who missed it hears of it, and nobody takes it for a failure", 100_000, () => world.see(3, "left"));
+        if (world.allSee(3, "left")) known++;
+        await world.until("all members eventually see it as left", 100_000, () => world.allSee(3, "left"));
       }
-      assert.ok(known >= 19, `in ${known} of 20 pools all knew when it went`);
+      assert.ok(known >= 19, `the leave propagated before exit in only ${known} of 20 pools`);
     });
 });

@@ -4,7 +4,7 @@ import { LAN } from "../../../../../src/cluster/gossip/core/index.ts";
 import { measureDetection, measureFalsePositives, measureSpread } from "./experiments.ts";
 import { Pool } from "./pool.ts";
 
-describe("gossip in numbers (npm run gossip-sim for more)", () => {
+describe("gossip measurements (see npm run gossip-sim for more)", () => {
   for (const [n, loss] of [
     [30, 0],
     [100, 0.25],
@@ -20,7 +20,7 @@ describe("gossip in numbers (npm run gossip-sim for more)", () => {
     assert.ok(firstMs >= 8_000 && allMs <= 30_000, `${firstMs} ms, ${allMs} ms`);
   });
 
-  it("declares nobody dead who is well, where plain SWIM does: members that stand still again and again (Lifeguard §V)", () => {
+  it("has far fewer false positives than plain SWIM when members stall repeatedly (Lifeguard §V)", () => {
     const base = { n: 64, stalled: 24, stallMs: 8_000, betweenMs: 5, loss: 0.01, seed: 1, runMs: 120_000 };
     const plain = measureFalsePositives({ ...base, timing: { ...LAN, plainSwim: true } });
     const full = measureFalsePositives({ ...base, timing: LAN });
@@ -28,7 +28,7 @@ describe("gossip in numbers (npm run gossip-sim for more)", () => {
     assert.ok(full.aboutHealthy <= 0.02 * plain.aboutHealthy, `${full.aboutHealthy} of ${plain.aboutHealthy}`);
   });
 
-  it("holds back, for a bounded time, when most of the pool seems to fail at once to a member in its worst health", () => {
+  it("extends suspicions for a bounded time when an unhealthy node sees most of the pool fail", () => {
     const pool = new Pool({ seed: 5, size: 12, timing: LAN, formed: true });
     pool.run(5_000);
     const from = pool.nowMs;

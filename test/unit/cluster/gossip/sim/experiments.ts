@@ -1,27 +1,30 @@
 import { LAN, type Timing } from "../../../../../src/cluster/gossip/core/index.ts";
 import { Pool } from "./pool.ts";
 
-/** How long until a share of the pool has heard something, against the published model. Milliseconds. */
+/** Measured and modeled time for a broadcast to reach a share of the pool. */
 export interface Spread {
   readonly share: number;
   readonly measuredMs: number;
   readonly modelMs: number;
 }
 
-/** Share of `n` members that have heard after so many rounds. Serf's convergence simulator. */
+/**
+ * Returns the share of `n` members reached after the specified rounds, per Serf's convergence
+ * simulator.
+ */
 export function modelShare(options: { readonly n: number; readonly fanout: number; readonly loss: number; readonly rounds: number }): number {
   const { n, fanout, loss, rounds } = options;
   return 1 / (1 + (n + 1) * Math.exp(-fanout * (1 - loss) * rounds));
 }
 
-/** When the model reaches a share. */
+/** Returns the time at which the model reaches `share`. */
 export function modelMs(options: { readonly n: number; readonly share: number; readonly loss: number; readonly timing: Timing }): number {
   const { n, share, loss, timing } = options;
   const rounds = Math.log(((n + 1) * share) / (1 - share)) / (timing.gossipNodes * (1 - loss));
   return rounds * timing.gossipIntervalMs;
 }
 
-/** The median over some changes of when each share of the others knew. */
+/** Measures the median time for an update to reach each share of the pool. */
 export function measureSpread(options: {
   readonly n: number;
   readonly loss: number;
@@ -39,16 +42,16 @@ export function measureSpread(options: {
     const from = pool.events.length;
     pool.update(origin);
     pool.run(5_000);
-    const heard = pool.events
+    const updates = pool.events
       .slice(from)
       .filter(({ member, observer, change: what }) => member === `m${origin}` && observer !== member && what === "update:alive");
-    for (const [at, share] of shares.entries()) times[at]?.push((heard[Math.ceil(share * (n - 1)) - 1]?.atMs ?? Number.POSITIVE_INFINITY) - began);
+    for (const [at, share] of shares.entries()) times[at]?.push((updates[Math.ceil(share * (n - 1)) - 1]?.atMs ?? Number.POSITIVE_INFINITY) - began);
   }
   return shares.map((share, at) => ({ share, measuredMs: median(times[at] ?? []), modelMs: modelMs({ n, share, loss, timing: LAN }) }));
 }
 
 export interface Detection {
-  /** From the kill until the first member knew, and until all did. */
+  /** Time from the kill until the first member, and until all members, detected it. */
   readonly firstMs: number;
   readonly allMs: number;
   readonly bytesPerNodeSecond: number;
@@ -73,14 +76,17 @@ export function measureDetection(options: { readonly n: number; readonly loss: n
   return { firstMs, allMs, bytesPerNodeSecond: ((pool.bytes - bytes) * 1000) / n / (pool.nowMs - began) };
 }
 
-/** Failures of members that were well the whole time, as others that were well saw them; Lifeguard's experiment (arXiv 1707.00788, §V). */
+/**
+ * False failure reports observed by healthy members, as in Lifeguard's experiment (arXiv
+ * 1707.00788, §V).
+ */
 export interface FalsePositives {
   readonly aboutHealthy: number;
-  /** Of members that stood still and came back: whether their failure counts as false is a matter of taste. */
+  /** Failure reports about stalled members, which are arguably not false positives. */
   readonly aboutStalled: number;
 }
 
-/** Some members stand still again and again while the rest is well. */
+/** Measures false positives while some members stall repeatedly. */
 export function measureFalsePositives(options: {
   readonly n: number;
   readonly stalled: number;

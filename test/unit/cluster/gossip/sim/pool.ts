@@ -14,11 +14,11 @@ export interface PoolOptions {
   readonly seed: number;
   readonly size: number;
   readonly timing: Timing;
-  /** One way, without loss. */
+  /** Range of one-way latency. */
   readonly latencyMs?: readonly [least: number, most: number];
-  /** Share of datagrams that are lost; streams get through. */
+  /** Fraction of datagrams lost. Streams are reliable. */
   readonly loss?: number;
-  /** Everybody knows everybody from the start. */
+  /** Whether all members know each other at startup. */
   readonly formed?: boolean;
 }
 
@@ -32,11 +32,11 @@ interface Node {
   readonly name: string;
   readonly at: number;
   core: GossipCore;
-  /** Killed: hears and says nothing. */
+  /** False once killed. */
   up: boolean;
-  /** Stopped until then: what comes in waits. */
+  /** The node is paused until this time, and incoming messages are queued. */
   stalledUntilMs: number;
-  /** It has stood still before: a stop may catch it just before a send, which then waits as well. */
+  /** Whether the node has stalled before. If so, a stall can also delay its outgoing messages. */
   slow: boolean;
   wakeAtMs: number;
 }
@@ -49,11 +49,14 @@ export interface PoolEvent {
 }
 
 const VERSIONS = Uint8Array.of(1, 5, 2, 2, 5, 4);
-/** How long a member that stands still now and then takes to get a message out, at most. */
+/** Maximum send delay of a node that stalls. */
 const SLOW_SEND_MS = 10;
 const META = Uint8Array.of(0xff, 0x80);
 
-/** Many members on virtual time: the real core, a network of delay, loss, cuts and stalls, all from one seed. */
+/**
+ * Deterministic simulation of real gossip cores in virtual time, with latency, loss, partitions and
+ * stalls.
+ */
 export class Pool {
   readonly nodes: Node[] = [];
   readonly events: PoolEvent[] = [];
@@ -63,7 +66,7 @@ export class Pool {
   nowMs = 0;
   readonly #options: PoolOptions;
   readonly #tasks = new Heap<Task>((a, b) => a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order));
-  /** Messages are handed over as they are; their bytes count for sizes only. */
+  /** Messages are passed by reference; the encoded bytes are used only for their size. */
   readonly #decoded = new WeakMap<Uint8Array, DatagramMessage>();
   #state: number;
   #order = 0;
@@ -73,11 +76,11 @@ export class Pool {
   constructor(options: PoolOptions) {
     this.#options = options;
     this.#state = options.seed * 2_654_435_761 + 1;
-    this.#known = options.formed === true ? Array.from({ length: options.size }, (_, at) => entryOf(at)) : [];
+    this.#known = options.formed === true ? Array.from({ length: options.size }, (_, at) => buildPushPullNode(at)) : [];
     for (let at = 0; at < options.size; at++) this.#start(at);
   }
 
-  /** A whole number from 0 to below - 1 (mulberry32). */
+  /** Returns a random integer in [0, below), using mulberry32. */
   random = (below: number): number => {
     this.#state = (this.#state + 0x6d2b79f5) | 0;
     let mixed = Math.imul(this.#state ^ (this.#state >>> 15), 1 | this.#state);
@@ -91,7 +94,7 @@ export class Pool {
     return node;
   }
 
-  /** Everybody joins the first one. */
+  /** Joins all nodes to the first one. */
   joinAll(): void {
     for (const node of this.nodes.slice(1)) this.#exchange(node, this.node(0), true);
   }
@@ -100,7 +103,7 @@ export class Pool {
     this.node(at).up = false;
   }
 
-  /** A new process under the old name and address; it joins by way of `via`. */
+  /** Restarts a node with the same name and address, and joins it through `via`. */
   restart(at: number, via: number): void {
     const node = this.node(at);
     node.core = this.#core(at);
@@ -115,7 +118,7 @@ export class Pool {
     this.#at(this.nowMs + ms, () => this.#wake(this.node(at), ms));
   }
 
-  /** A change of a member's tags, which spreads by gossip. */
+  /** Changes a member's tags. */
   update(at: number): void {
     this.#perform(this.node(at), this.node(at).core.step({ kind: "update-meta", meta: Uint8Array.of(...META, this.random(256)) }, this.nowMs));
   }
@@ -124,7 +127,7 @@ export class Pool {
     this.#perform(this.node(at), this.node(at).core.step({ kind: "leave" }, this.nowMs));
   }
 
-  /** Nothing passes where `cut` says so; `undefined` heals. */
+  /** Drops traffic for which `cut` returns true. `undefined` heals the partition. */
   cut(cut: ((from: number, to: number) => boolean) | undefined): void {
     this.#cut = cut;
   }
@@ -146,14 +149,14 @@ export class Pool {
     return this.nodes.every((node) => !node.up || node.name === name || states.includes(node.core.member(name)?.state ?? "dead"));
   }
 
-  /** Whether everybody up sees everybody up as alive. */
+  /** Returns whether all running nodes see each other as alive. */
   converged(): boolean {
     const up = this.nodes.filter((node) => node.up);
     return up.every((node) => up.every((other) => node.core.member(other.name)?.state === "alive"));
   }
 
   #start(at: number): void {
-    const node: Node = { name: nameOf(at), at, core: this.#core(at), up: true, stalledUntilMs: 0, slow: false, wakeAtMs: Number.POSITIVE_INFINITY };
+    const node: Node = { name: getNodeName(at), at, core: this.#core(at), up: true, stalledUntilMs: 0, slow: false, wakeAtMs: Number.POSITIVE_INFINITY };
     this.nodes.push(node);
     this.#arm(node);
   }
@@ -161,8 +164,8 @@ export class Pool {
   #core(at: number): GossipCore {
     return new GossipCore(
       {
-        name: nameOf(at),
-        address: addressOf(at),
+        name: getNodeName(at),
+        address: getNodeAddress(at),
         meta: META,
         versions: VERSIONS,
         timing: this.#options.timing,
@@ -192,10 +195,10 @@ export class Pool {
     });
   }
 
-  /** What waited in the sockets comes first, and the time that was lost counts against nobody. */
+  /** Resumes a stalled node, delivering queued messages before its timers fire. */
   #wake(node: Node, ms: number): void {
     if (!node.up) return;
-    // a program that does not know of stalls comes back into its timers
+    // Without stall detection, timers fire first.
     if (this.#options.timing.plainSwim === true) return this.#perform(node, node.core.step({ kind: "tick" }, this.nowMs));
     this.#perform(node, node.core.step({ kind: "stalled", ms }, this.nowMs));
     this.#at(this.nowMs + 1, () => this.#perform(node, node.core.step({ kind: "tick" }, this.nowMs)));
@@ -211,9 +214,9 @@ export class Pool {
       case "send":
         return this.#send(node, effect.to, effect.messages);
       case "push-pull":
-        return this.#exchange(node, this.node(indexOf(effect.to)), false);
+        return this.#exchange(node, this.node(getNodeIndex(effect.to)), false);
       case "stream-ping": {
-        const other = this.node(indexOf(effect.to));
+        const other = this.node(getNodeIndex(effect.to));
         return this.#deliver(node, other, () =>
           this.#deliver(other, node, () => this.#perform(node, node.core.step({ kind: "stream-ack", seqNo: effect.ping.seqNo }, this.nowMs))),
         );
@@ -242,8 +245,8 @@ export class Pool {
     for (const part of parts) this.bytes += part.length;
     if (this.random(1_000_000) < (this.#options.loss ?? 0) * 1_000_000) return;
     const messages = parts.map((part) => this.#decoded.get(part)).filter((message) => message !== undefined);
-    const other = this.node(indexOf(to));
-    this.#deliver(node, other, () => this.#perform(other, other.core.step({ kind: "datagram", from: addressOf(node.at), messages }, this.nowMs)));
+    const other = this.node(getNodeIndex(to));
+    this.#deliver(node, other, () => this.#perform(other, other.core.step({ kind: "datagram", from: getNodeAddress(node.at), messages }, this.nowMs)));
   }
 
   #exchange(node: Node, other: Node, join: boolean): void {
@@ -255,7 +258,7 @@ export class Pool {
     });
   }
 
-  /** After the network's delay, and after the receiver's own stall. */
+  /** Runs `run` after the network delay and any stall of the receiver. */
   #deliver(from: Node, to: Node, run: () => void, sent = false): void {
     if (!from.up || this.#cut?.(from.at, to.at) === true) return;
     if (from.slow && !sent) {
@@ -279,20 +282,20 @@ export class Pool {
   }
 }
 
-function entryOf(at: number): PushPullNode {
-  const { ip: addr, port } = addressOf(at);
-  return { name: nameOf(at), addr, port, meta: META, incarnation: 1, state: "alive", versions: VERSIONS };
+function buildPushPullNode(at: number): PushPullNode {
+  const { ip: addr, port } = getNodeAddress(at);
+  return { name: getNodeName(at), addr, port, meta: META, incarnation: 1, state: "alive", versions: VERSIONS };
 }
 
-function nameOf(at: number): string {
+function getNodeName(at: number): string {
   return `m${at}`;
 }
 
-function addressOf(at: number): Address {
+function getNodeAddress(at: number): Address {
   return { ip: Uint8Array.of(10, (at >> 16) & 0xff, (at >> 8) & 0xff, at & 0xff), port: 8301 };
 }
 
-function indexOf(address: Address): number {
+function getNodeIndex(address: Address): number {
   const [, a = 0, b = 0, c = 0] = address.ip;
   return (a << 16) | (b << 8) | c;
 }

@@ -10,7 +10,7 @@ const run = promisify(execFile);
 /** Path of the real Consul 1.8.7; `undefined` when it is not installed. */
 export const CONSUL = peer("usr/bin/consul");
 
-/** A real Consul agent on an address of its own. */
+/** A real Consul agent on its own address. */
 export class ConsulAgent implements AsyncDisposable {
   readonly name: string;
   readonly host: string;
@@ -31,20 +31,20 @@ export class ConsulAgent implements AsyncDisposable {
     const { name, host, folder, args } = options;
     const common = ["agent", `-node=${name}`, `-bind=${host}`, `-client=${host}`, `-data-dir=${join(folder, name)}`, "-log-level=debug"];
     const agent = new ConsulAgent(name, host, new RunningProgram({ command: CONSUL ?? "", args: [...common, ...args], logFile: join(folder, `${name}.log`) }));
-    await until(`consul ${name} answers`, () => agent.get("/v1/agent/self"));
+    await until(`consul ${name} responds`, () => agent.get("/v1/agent/self"));
     return agent;
   }
 
   async get(path: string): Promise<unknown> {
-    const answer = await fetch(`http://${this.host}:8500${path}`);
-    if (!answer.ok) throw new Error(`${path}: ${answer.status} ${await answer.text()}`);
-    return answer.json();
+    const response = await fetch(`http://${this.host}:8500${path}`);
+    if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`);
+    return response.json();
   }
 
   async put(path: string, body = ""): Promise<unknown> {
-    const answer = await fetch(`http://${this.host}:8500${path}`, { method: "PUT", body });
-    if (!answer.ok) throw new Error(`${path}: ${answer.status} ${await answer.text()}`);
-    const text = await answer.text();
+    const response = await fetch(`http://${this.host}:8500${path}`, { method: "PUT", body });
+    if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`);
+    const text = await response.text();
     return text === "" ? undefined : (JSON.parse(text) as unknown);
   }
 
@@ -54,7 +54,7 @@ export class ConsulAgent implements AsyncDisposable {
     return new Map(members.map(({ Name, Status }) => [Name, Status]));
   }
 
-  /** One `consul` command against this agent; what it printed. */
+  /** Runs a `consul` command against this agent and returns its output. */
   async command(...args: readonly string[]): Promise<string> {
     const [name = "", ...rest] = args;
     return (await run(CONSUL ?? "", [name, `-http-addr=http://${this.host}:8500`, ...rest])).stdout;

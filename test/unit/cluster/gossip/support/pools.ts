@@ -2,19 +2,19 @@ import { type Gossip, type GossipSettings, LAN, type MemberEvent, type PoolEvent
 import { type RealPlatform, realPlatform } from "../../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 
-/** A member of ours in this process, and what it has been told. */
-export interface OwnMember extends AsyncDisposable {
+/** An in-process Kvorum gossip member that records its events and log. */
+export interface TestGossipMember extends AsyncDisposable {
   readonly gossip: Gossip;
   readonly platform: RealPlatform;
   /** Changes of members as `change name`, in order. */
   readonly changes: string[];
   readonly events: PoolEvent[];
   readonly log: string[];
-  /** A counter's sum since the start. */
-  counted(name: string): Promise<number>;
+  /** Returns a counter's current value. */
+  getCounter(name: string): Promise<number>;
 }
 
-export async function startOwn(settings: Partial<GossipSettings> & Pick<GossipSettings, "name" | "bind">): Promise<OwnMember> {
+export async function startTestMember(settings: Partial<GossipSettings> & Pick<GossipSettings, "name" | "bind">): Promise<TestGossipMember> {
   const scope = new Scope();
   const log: string[] = [];
   const platform = realPlatform(scope, { log: { level: "debug", write: (text) => void log.push(text) } });
@@ -29,7 +29,7 @@ export async function startOwn(settings: Partial<GossipSettings> & Pick<GossipSe
     changes,
     events,
     log,
-    async counted(name) {
+    async getCounter(name) {
       const { text } = await platform.metricsView.prometheus();
       const line = text.split("\n").find((each) => each.startsWith(`consul_${name.replaceAll(".", "_")} `));
       return Number(line?.split(" ")[1] ?? Number.NaN);
@@ -38,7 +38,7 @@ export async function startOwn(settings: Partial<GossipSettings> & Pick<GossipSe
   };
 }
 
-/** The status of a member in somebody's eyes. */
-export function statusOf(own: OwnMember, name: string): string | undefined {
+/** Returns a member's status as seen by `own`. */
+export function getMemberStatus(own: TestGossipMember, name: string): string | undefined {
   return own.gossip.member(name)?.status;
 }

@@ -20,11 +20,11 @@ export interface SerfOptions {
   readonly namespace?: string;
 }
 
-/** A real serf agent on an address of its own. */
+/** A real Serf agent on its own address. */
 export class SerfAgent implements AsyncDisposable {
   readonly name: string;
   readonly host: string;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #args: readonly string[];
   readonly #namespace: string | undefined;
   #process: RunningProgram;
@@ -32,7 +32,7 @@ export class SerfAgent implements AsyncDisposable {
   private constructor(options: SerfOptions) {
     this.name = options.name;
     this.host = options.host;
-    this.#folder = options.folder;
+    this.#directory = options.folder;
     this.#args = options.args ?? [];
     this.#namespace = options.namespace;
     this.#process = this.#spawn([]);
@@ -44,29 +44,29 @@ export class SerfAgent implements AsyncDisposable {
     return agent;
   }
 
-  /** `ip:port` of its gossip. */
+  /** The gossip address as `ip:port`. */
   get address(): string {
     return `${this.host}:8301`;
   }
 
   async ready(): Promise<void> {
-    await until(`serf ${this.name} answers`, () => this.command("info"));
+    await until(`serf ${this.name} responds`, () => this.command("info"));
   }
 
-  /** One `serf` command against this agent; what it printed. */
+  /** Runs a `serf` command against this agent and returns its output. */
   async command(...args: readonly string[]): Promise<string> {
     const [name = "", ...rest] = args;
     const { stdout } = await run(SERF ?? "", [name, `-rpc-addr=${this.host}:7373`, ...rest]);
     return stdout;
   }
 
-  /** Status by name of everybody it knows. */
+  /** Returns each member's status by name. */
   async statuses(): Promise<ReadonlyMap<string, string>> {
     const { members } = JSON.parse(await this.command("members", "-format=json")) as { members: { name: string; status: string }[] };
     return new Map(members.map(({ name, status }) => [name, status]));
   }
 
-  async tagsOf(member: string): Promise<Readonly<Record<string, string>>> {
+  async getTags(member: string): Promise<Readonly<Record<string, string>>> {
     const { members } = JSON.parse(await this.command("members", "-format=json")) as { members: { name: string; tags: Record<string, string> }[] };
     return members.find(({ name }) => name === member)?.tags ?? {};
   }
@@ -91,7 +91,7 @@ export class SerfAgent implements AsyncDisposable {
     await this.#process.exited;
   }
 
-  /** A new process with the same arguments and some more. */
+  /** Restarts the agent with additional arguments. */
   async restart(...args: readonly string[]): Promise<void> {
     await this.kill();
     this.#process = this.#spawn(args);
@@ -100,6 +100,6 @@ export class SerfAgent implements AsyncDisposable {
 
   #spawn(more: readonly string[]): RunningProgram {
     const args = ["agent", `-node=${this.name}`, `-bind=${this.address}`, `-rpc-addr=${this.host}:7373`, "-log-level=debug", ...this.#args, ...more];
-    return new RunningProgram({ command: SERF ?? "", args, logFile: join(this.#folder, `${this.name}.log`), namespace: this.#namespace });
+    return new RunningProgram({ command: SERF ?? "", args, logFile: join(this.#directory, `${this.name}.log`), namespace: this.#namespace });
   }
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import type { DatagramMessage, StreamMessage } from "../../../../../src/cluster/gossip/core/index.ts";
-import { decodeDatagram, encodeDatagram, encodeStream, StreamReader, StreamRefusal } from "../../../../../src/cluster/gossip/wire/envelope.ts";
+import { decodeDatagram, encodeDatagram, encodeStream, StreamReader, StreamRejectedError } from "../../../../../src/cluster/gossip/wire/envelope.ts";
 import { lzwCompress, lzwDecompress } from "../../../../../src/cluster/gossip/wire/lzw.ts";
 import { decodeMessage, encodeMessage } from "../../../../../src/cluster/gossip/wire/memberlist.ts";
 import {
@@ -37,7 +37,7 @@ const encrypted = vectors<{
 }>("encrypted");
 const keys = encrypted.keys.map(hex);
 
-/** The field of a decoded message under its name on the wire, bytes as hex. */
+/** Returns a decoded message's fields under their wire names, with bytes as hex. */
 function wireFields(message: object): Record<string, unknown> {
   const rename: Record<string, string> = { seqNo: "SeqNo", versions: "Vsn" };
   return Object.fromEntries(
@@ -58,7 +58,7 @@ function compareFields(message: DatagramMessage | StreamMessage, decoded: Decode
 
 describe("wire: single messages of real agents", () => {
   const { messages } = vectors<{ messages: { kind: string; hex: string; decoded: Decoded; rewriteGivesSameBytes: boolean }[] }>("messages");
-  it(`decodes each of ${messages.length} and writes the same bytes again`, () => {
+  it(`round-trips ${messages.length} messages byte for byte`, () => {
     for (const vector of messages) {
       const message = decodeMessage(hex(vector.hex));
       compareFields(message, vector.decoded);
@@ -78,7 +78,7 @@ describe("wire: single messages of real agents", () => {
     }
   });
 
-  it("opens the key queries and answers of a rotation", () => {
+  it("decodes the key queries and responses of a rotation", () => {
     for (const vector of encrypted.keyMessagesOpened) {
       const message = decodeMessage(hex(vector.hex));
       assert.equal(message.kind, "user");
@@ -93,7 +93,7 @@ describe("wire: single messages of real agents", () => {
 
 describe("wire: whole datagrams of real agents", () => {
   const { datagrams } = vectors<{ datagrams: { holds: string[]; hex: string; decoded: Decoded }[] }>("datagrams");
-  it(`opens every layer of ${datagrams.length} plain ones`, () => {
+  it(`decodes all layers of ${datagrams.length} plaintext datagrams`, () => {
     for (const vector of datagrams) {
       const messages = decodeDatagram(hex(vector.hex), plain, fail);
       const kinds = new Set(messages.map((message) => message.kind.replace("indirect-ping", "indirectPing")));
@@ -103,12 +103,12 @@ describe("wire: whole datagrams of real agents", () => {
     }
   });
 
-  it(`opens ${encrypted.datagrams.length} sealed ones of versions 0 and 1 under three keys, and refuses them under others`, () => {
+  it(`decrypts ${encrypted.datagrams.length} version 0 and 1 datagrams with three keys, and rejects them with a wrong key`, () => {
     for (const vector of encrypted.datagrams) {
       assert.ok(decodeDatagram(hex(vector.hex), { keys, verify: true }, fail).length > 0);
       const refused: string[] = [];
       decodeDatagram(hex(vector.hex), { keys: [Buffer.alloc(16, 9)], verify: true }, (error) => refused.push(error.message));
-      assert.deepEqual(refused, ["Cannot read datagram: no installed key opens it"]);
+      assert.deepEqual(refused, ["Cannot read datagram: no installed key can decrypt it"]);
     }
   });
 });
@@ -133,11 +133,11 @@ describe("wire: streams of real agents", () => {
     assert.equal(reader.push(bytes.subarray(-1), false)?.kind, "ping");
   });
 
-  it("opens sealed exchanges with the first five bytes as associated data", () => {
+  it("decrypts exchanges with the first five bytes as associated data", () => {
     let opened = 0;
     for (const { request, answer } of encrypted.exchanges) {
       for (const side of [request, answer]) {
-        if (side.decoded["opened"] === false) assert.throws(() => read(side.hex, { keys, verify: true }), StreamRefusal);
+        if (side.decoded["opened"] === false) assert.throws(() => read(side.hex, { keys, verify: true }), StreamRejectedError);
         else {
           const message = read(side.hex, { keys, verify: true }) ?? fail(new Error("not whole"));
           const nonce = (): Uint8Array => Buffer.alloc(12, opened);
@@ -150,7 +150,7 @@ describe("wire: streams of real agents", () => {
     assert.ok(opened > 0);
   });
 
-  it("refuses with the texts that real agents answer", () => {
+  it("rejects streams with memberlist's error messages", () => {
     const cases = [
       {
         bytes: encodeStream({ kind: "error", error: "x" }, { compress: false, sealing: undefined }),
@@ -159,12 +159,12 @@ describe("wire: streams of real agents", () => {
       },
       { bytes: hex("0a0000003a01"), opening: plain, text: "Remote state is encrypted and encryption is not configured" },
     ];
-    for (const { bytes, opening, text } of cases) assert.throws(() => new StreamReader(opening).push(bytes, false), new StreamRefusal(text));
+    for (const { bytes, opening, text } of cases) assert.throws(() => new StreamReader(opening).push(bytes, false), new StreamRejectedError(text));
   });
 });
 
 describe("wire: compression and tags", () => {
-  it("unpacks what both writers make and packs as Go 1.19 does, byte for byte", () => {
+  it("decompresses Go 1.15 and 1.19 output, and compresses identically to Go 1.19", () => {
     for (const vector of vectors<{ vectors: { plain: string; go119: string; go115: string }[] }>("lzw").vectors) {
       assert.equal(lzwDecompress(hex(vector.go119), 1e6).toString("hex"), vector.plain);
       assert.equal(lzwDecompress(hex(vector.go115), 1e6).toString("hex"), vector.plain);
@@ -172,13 +172,13 @@ describe("wire: compression and tags", () => {
     }
   });
 
-  it("refuses to unpack a bomb", () => {
+  it("rejects a decompression bomb", () => {
     const bomb = lzwCompress(Buffer.alloc(1_000_000));
     assert.ok(bomb.length < 5_000);
     assert.throws(() => lzwDecompress(bomb, 100_000), /larger than 100000 bytes/u);
   });
 
-  it("reads meta as tags, or as the bare role where the first byte says nothing", () => {
+  it("decodes metadata as tags, or as a bare role without the magic byte", () => {
     for (const vector of vectors<{ meta: { tags: Record<string, string>; meta: string }[] }>("tags").meta) {
       assert.deepEqual(Object.fromEntries(decodeTags(hex(vector.meta))), vector.tags);
       assert.deepEqual(decodeTags(encodeTags(new Map(Object.entries(vector.tags)))), new Map(Object.entries(vector.tags)));

@@ -5,22 +5,22 @@ import { bootstrapped, type Disk, id, Server, type Settings, text, voters } from
 
 export { bootstrapped, type Disk, emptyDisk, id, Server, server, text, voters } from "./server.ts";
 
-export interface Letter {
+export interface Envelope {
   readonly from: string;
   readonly to: string;
   readonly message: RaftMessage;
 }
 
-/** Some servers and the letters between them, delivered when the test says so. */
+/** A set of Raft cores whose messages are delivered under the test's control. */
 export class Cluster {
   readonly servers = new Map<string, Server>();
-  letters: Letter[] = [];
-  /** Servers whose disks stand still. */
+  inFlight: Envelope[] = [];
+  /** Servers whose disks are stalled. */
   readonly stuck = new Set<string>();
-  /** Pairs `a>b` that nothing passes between. */
+  /** Blocked links, as `a>b`. */
   readonly cut = new Set<string>();
-  /** Sees each letter as it is sent; false drops it. */
-  watch: (letter: Letter) => boolean = () => true;
+  /** Called for each message sent. Returning false drops it. */
+  watch: (envelope: Envelope) => boolean = () => true;
 
   constructor(disks: Readonly<Record<string, Disk>>, settings: Settings = {}) {
     for (const [name, disk] of Object.entries(disks)) {
@@ -29,7 +29,7 @@ export class Cluster {
     }
   }
 
-  /** So many voters, named a, b, c …, bootstrapped. */
+  /** Creates a bootstrapped cluster of `size` voters named a, b, c and so on. */
   static of(size: number, settings: Settings = {}): Cluster {
     const names = [..."abcdefg"].slice(0, size);
     const disks = names.map((name) => [name, bootstrapped(voters(...names))] as const);
@@ -48,28 +48,28 @@ export class Cluster {
 
   post(from: string, out: readonly { readonly to: string; readonly message: RaftMessage }[]): void {
     for (const { to, message } of out) {
-      const letter = { from, to, message };
-      if (!this.cut.has(`${from}>${to}`) && this.watch(letter)) this.letters.push(letter);
+      const envelope = { from, to, message };
+      if (!this.cut.has(`${from}>${to}`) && this.watch(envelope)) this.inFlight.push(envelope);
     }
   }
 
-  deliver(letter: Letter): void {
-    if (this.servers.has(letter.to) && !this.cut.has(`${letter.from}>${letter.to}`)) {
-      this.step(letter.to, { kind: "receive", from: id(letter.from), message: letter.message });
+  deliver(envelope: Envelope): void {
+    if (this.servers.has(envelope.to) && !this.cut.has(`${envelope.from}>${envelope.to}`)) {
+      this.step(envelope.to, { kind: "receive", from: id(envelope.from), message: envelope.message });
     }
   }
 
-  /** Syncs and delivers until nothing moves. */
+  /** Syncs disks and delivers messages until the cluster is idle. */
   settle(): this {
-    for (let rounds = 0; rounds < 10_000; rounds++) if (!this.nudge()) return this;
+    for (let rounds = 0; rounds < 10_000; rounds++) if (!this.advanceOnce()) return this;
     throw new Error("does not settle");
   }
 
-  /** Delivers one letter, or syncs one disk; false when there is nothing to do. */
-  nudge(): boolean {
-    const letter = this.letters.shift();
-    if (letter !== undefined) {
-      this.deliver(letter);
+  /** Delivers one message or syncs one disk. Returns false if there is nothing to do. */
+  advanceOnce(): boolean {
+    const envelope = this.inFlight.shift();
+    if (envelope !== undefined) {
+      this.deliver(envelope);
       return true;
     }
     const busy = [...this.servers.values()].find((each) => each.writes.length > 0 && !this.stuck.has(each.name));
@@ -82,7 +82,7 @@ export class Cluster {
     for (let n = 0; n < times; n++) this.step(name, { kind: "tick", elapsed });
   }
 
-  /** Everybody ticks and settles, so many times. */
+  /** Ticks all servers and settles, `ticks` times. */
   run(ticks: number): this {
     for (let n = 0; n < ticks; n++) {
       for (const name of this.servers.keys()) this.tick(name);
@@ -91,7 +91,7 @@ export class Cluster {
     return this;
   }
 
-  /** Has this server win an election, by waiting it out. */
+  /** Advances timers so that the named server wins an election. */
   elect(name: string): this {
     this.tick(name, 2 * DEFAULT_TIMING.electionTicks);
     for (const [other, each] of this.servers)

@@ -36,7 +36,7 @@ const GOOD: readonly Readonly<Record<string, unknown>>[] = [
 
 describe("decodeRaftMessage", () => {
   for (const message of GOOD) {
-    it(`takes ${String(message["kind"])} as it is, also after msgpack`, () => {
+    it(`accepts ${String(message["kind"])} before and after a msgpack round trip`, () => {
       assert.equal(decodeRaftMessage(message), message);
       const wire: unknown = new Unpackr({}).unpack(new Packr({}).pack(message));
       assert.deepEqual(JSON.stringify(decodeRaftMessage(wire)), JSON.stringify(message));
@@ -44,7 +44,7 @@ describe("decodeRaftMessage", () => {
 
     for (const field of Object.keys(message)) {
       for (const wrong of [undefined, null, -1, 1.5, Number.NaN, 2 ** 60, "x", {}, [null]]) {
-        it(`refuses ${String(message["kind"])} with ${field} ${JSON.stringify(wrong) ?? "missing"}`, () => {
+        it(`rejects ${String(message["kind"])} with ${field} ${JSON.stringify(wrong) ?? "missing"}`, () => {
           assert.throws(() => decodeRaftMessage({ ...message, [field]: wrong }), BadRequestError);
         });
       }
@@ -58,14 +58,14 @@ describe("decodeRaftMessage", () => {
     ["an unknown kind", { kind: "surprise", term: 1 }],
     ["entries with a gap", { ...append, entries: append.entries.slice(1) }],
     ["entries of a later term than the sender's", { ...append, term: 2 }],
-    ["entries whose terms fall", { ...append, prevTerm: 3 }],
+    ["entries with decreasing terms", { ...append, prevTerm: 3 }],
     ["a command without data", { ...append, entries: [{ kind: "command", term: 3, index: 5 }] }],
     ["an entry of unknown kind", { ...append, entries: [{ kind: "surprise", term: 3, index: 5 }] }],
     ["too many entries", { ...append, entries: Array.from({ length: MAX_DECODED_ENTRIES + 1 }) }],
     ["a chunk beyond the end", { kind: "snapshot", term: 1, meta, sizeBytes: 10, offset: 9, data: Buffer.from("abc") }],
     ["a chunk that is too large", { kind: "snapshot", term: 1, meta, sizeBytes: 1e9, offset: 0, data: Buffer.alloc(MAX_DECODED_CHUNK_BYTES + 1) }],
   ] as const) {
-    it(`refuses ${what}`, () => {
+    it(`rejects ${what}`, () => {
       assert.throws(() => decodeRaftMessage(raw), BadRequestError);
     });
   }
@@ -73,14 +73,14 @@ describe("decodeRaftMessage", () => {
 
 describe("decodeConfiguration", () => {
   for (const [what, servers] of [
-    ["no list", 7],
+    ["a non-array server list", 7],
     ["the same id twice", [server("a"), server("a")]],
     ["an unknown suffrage", [{ ...server("a"), suffrage: "observer" }]],
     ["an empty id", [{ ...server("a"), id: "" }]],
     ["a name that is too long", [{ ...server("a"), name: "x".repeat(2000) }]],
     ["too many servers", Array.from({ length: MAX_SERVERS + 1 }, (_, at) => server(`n${at}`))],
   ] as const) {
-    it(`refuses ${what}`, () => {
+    it(`rejects ${what}`, () => {
       assert.throws(() => decodeConfiguration({ servers }), BadRequestError);
     });
   }

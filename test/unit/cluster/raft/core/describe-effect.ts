@@ -2,7 +2,7 @@ import type { Effect, Persist } from "../../../../../src/cluster/raft/core/effec
 import type { RaftMessage } from "../../../../../src/cluster/raft/core/messages.ts";
 import type { Configuration, Entry, SnapshotMeta } from "../../../../../src/cluster/raft/core/types.ts";
 
-/** One line of a transcript: what a server does. */
+/** Formats an effect as one transcript line. */
 export function describeEffect(name: string, effect: Effect): string {
   switch (effect.kind) {
     case "persist":

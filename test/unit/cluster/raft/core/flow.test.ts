@@ -8,11 +8,11 @@ import { Cluster, id, text } from "./cluster.ts";
 const { heartbeatTicks } = DEFAULT_TIMING;
 
 function appends(cluster: Cluster, to = "b"): Append[] {
-  return cluster.letters.flatMap((letter) => (letter.to === to && letter.message.kind === "append" ? [letter.message] : []));
+  return cluster.inFlight.flatMap((letter) => (letter.to === to && letter.message.kind === "append" ? [letter.message] : []));
 }
 
-describe("RaftCore, replication in bulk (thesis §10.2)", () => {
-  it("sends a batch as one message, the same object to every peer that keeps up, around the array it writes", () => {
+describe("RaftCore, batching and pipelining (thesis §10.2)", () => {
+  it("shares one append message and entry array across up-to-date peers and the disk write", () => {
     const cluster = Cluster.of(3).elect("a").propose("a", "x", "y", "z");
     const [b, c] = [appends(cluster, "b"), appends(cluster, "c")];
     assert.deepEqual([b.length, c.length, b[0]?.entries.length], [1, 1, 3]);
@@ -21,7 +21,7 @@ describe("RaftCore, replication in bulk (thesis §10.2)", () => {
     assert.equal(write?.kind === "persist" && write.entries, b[0]?.entries);
   });
 
-  it("sends ahead of the answers, up to a count of messages", () => {
+  it("pipelines appends up to the in-flight message limit", () => {
     const cluster = Cluster.of(3).elect("a");
     for (let n = 0; n < MAX_INFLIGHT_MESSAGES + 10; n++) cluster.propose("a", `${n}`);
     assert.equal(appends(cluster).length, MAX_INFLIGHT_MESSAGES);
@@ -29,7 +29,7 @@ describe("RaftCore, replication in bulk (thesis §10.2)", () => {
     assert.equal(cluster.at("b").content.length, MAX_INFLIGHT_MESSAGES + 10);
   });
 
-  it("and up to a count of bytes", () => {
+  it("pipelines appends up to the in-flight byte limit", () => {
     const cluster = Cluster.of(3).elect("a");
     const data = Buffer.alloc(MAX_APPEND_BYTES);
     for (let n = 0; n < 20; n++) cluster.step("a", { kind: "propose", commands: [data] });
@@ -38,7 +38,7 @@ describe("RaftCore, replication in bulk (thesis §10.2)", () => {
     assert.equal(cluster.at("b").content.length, 20);
   });
 
-  it("splits what is too much for one message, by count and by bytes; one large entry goes alone", () => {
+  it("splits appends by entry count and size, and sends an oversized entry alone", () => {
     const cluster = Cluster.of(3).elect("a");
     cluster.step("a", { kind: "propose", commands: Array.from({ length: MAX_APPEND_ENTRIES + 1 }, () => text("x")) });
     assert.deepEqual(
@@ -54,7 +54,7 @@ describe("RaftCore, replication in bulk (thesis §10.2)", () => {
     );
   });
 
-  it("asks one thing at a time of a peer whose log it does not know", () => {
+  it("pauses replication to a peer in the probe state", () => {
     const cluster = Cluster.of(3).elect("a");
     cluster.step("a", { kind: "unreachable", id: id("b") });
     cluster.propose("a", "x").propose("a", "y");
@@ -63,7 +63,7 @@ describe("RaftCore, replication in bulk (thesis §10.2)", () => {
     assert.deepEqual(cluster.at("b").content, ["x", "y"]);
   });
 
-  it("finds out by heartbeats that a message was lost, though nobody said so", () => {
+  it("detects a lost append through heartbeats", () => {
     const cluster = Cluster.of(3).elect("a");
     cluster.cut.add("a>b");
     cluster.propose("a", "x").settle();
@@ -72,7 +72,7 @@ describe("RaftCore, replication in bulk (thesis §10.2)", () => {
     assert.deepEqual(cluster.at("b").content, ["x"]);
   });
 
-  it("does not send again what only waits for a slow disk", () => {
+  it("does not resend entries to a follower with a slow disk", () => {
     const cluster = Cluster.of(3).elect("a");
     cluster.stuck.add("b");
     let bytes = 0;
@@ -87,7 +87,7 @@ describe("RaftCore, replication in bulk (thesis §10.2)", () => {
     assert.equal(bytes, 1);
   });
 
-  it("tells followers of a commit at once when nothing else will", () => {
+  it("notifies followers of a commit immediately when no append follows", () => {
     const cluster = Cluster.of(3).elect("a").propose("a", "x").settle();
     assert.deepEqual(cluster.at("c").content, ["x"]);
   });

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ENTRY_OVERHEAD_BYTES } from "../../../../../src/cluster/raft/core/limits.ts";
 import { EntryLog, entryBytes } from "../../../../../src/cluster/raft/core/log.ts";
-import { fittingEntries } from "../../../../../src/cluster/raft/core/state.ts";
+import { entriesConsistentWithSnapshot } from "../../../../../src/cluster/raft/core/state.ts";
 import type { Entry, SnapshotMeta } from "../../../../../src/cluster/raft/core/types.ts";
 import { asIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
 import { voters } from "./cluster.ts";
 
-/** Entries with these terms, from `first` on, of ten bytes each. */
+/** Builds ten-byte entries with these terms, starting at index `first`. */
 function entries(terms: readonly number[], first = 1): Entry[] {
   return terms.map((term, at) => ({ kind: "command", term: asTerm(term), index: asIndex(first + at), data: Buffer.alloc(10) }));
 }
@@ -24,12 +24,12 @@ describe("EntryLog", () => {
     assert.deepEqual([log.firstIndex, log.lastIndex, log.lastTerm, log.termAt(0), log.termAt(1), log.bytes], [1, 0, 0, 0, undefined, 0]);
   });
 
-  it("goes on behind a snapshot", () => {
+  it("continues after a snapshot", () => {
     const log = new EntryLog([], at(7, 3));
     assert.deepEqual([log.firstIndex, log.lastIndex, log.lastTerm, log.termAt(6)], [8, 7, 3, undefined]);
   });
 
-  it("does not know the term before a tail that begins behind nothing it knows", () => {
+  it("has no term for the index before entries that precede the snapshot", () => {
     const log = new EntryLog(entries([2, 2, 3], 5), at(6, 2));
     assert.deepEqual([log.firstIndex, log.termAt(4), log.termAt(5)], [5, undefined, 2]);
   });
@@ -58,7 +58,7 @@ describe("EntryLog", () => {
     });
   }
 
-  it("counts the bytes of what it holds, whatever happens to it", () => {
+  it("tracks its size across append, truncate, compact and reset", () => {
     const log = new EntryLog(entries([1, 1, 1]), undefined);
     log.append(entries([2, 2], 4));
     log.truncateFrom(5);
@@ -69,14 +69,14 @@ describe("EntryLog", () => {
     assert.deepEqual([log.firstIndex, log.lastIndex, log.lastTerm, log.bytes], [10, 9, 4, 0]);
   });
 
-  it("holds entries without a gap", () => {
+  it("asserts on gaps and out-of-range truncation or compaction", () => {
     const log = new EntryLog(entries([1]), undefined);
     assert.throws(() => log.append(entries([1], 3)), /without a gap/);
     assert.throws(() => log.truncateFrom(0), /never truncated/);
     assert.throws(() => log.compact(asIndex(5)), /only what is in the log/);
   });
 
-  it("finds the run of a term, and the last entry of at most a term (Raft paper §5.3)", () => {
+  it("finds the first index of a term and the last index at or below a term (Raft paper §5.3)", () => {
     const log = new EntryLog(entries([1, 1, 2, 2, 2, 5]), undefined);
     assert.deepEqual([log.firstOfTermAt(5), log.firstOfTermAt(2), log.firstOfTermAt(6)], [3, 1, 6]);
     assert.deepEqual([log.lastWithTermAtMost(asTerm(2), 6), log.lastWithTermAtMost(asTerm(4), 5), log.lastWithTermAtMost(asTerm(0), 6)], [5, 5, 0]);
@@ -89,17 +89,17 @@ describe("EntryLog", () => {
     [{ entries: 100, bytes: 2 * EACH }, 6, 4],
     [{ entries: 0, bytes: 1e6 }, 6, 6],
   ] as const) {
-    it(`keeps a tail of ${tail.entries} entries and ${tail.bytes} bytes behind ${limit}: cuts up to ${cut}`, () => {
-      assert.equal(new EntryLog(entries([1, 1, 1, 1, 1, 1]), undefined).cutFor(tail, asIndex(limit)), cut);
+    it(`compacts up to ${cut} with a tail of ${tail.entries} entries and ${tail.bytes} bytes and a limit of ${limit}`, () => {
+      assert.equal(new EntryLog(entries([1, 1, 1, 1, 1, 1]), undefined).getCompactionIndex(tail, asIndex(limit)), cut);
     });
   }
 
-  it("an entry of raft's own costs its overhead", () => {
+  it("counts only the overhead for a no-op entry", () => {
     assert.equal(entryBytes({ kind: "noop", ...at(1, 1) }), ENTRY_OVERHEAD_BYTES);
   });
 });
 
-describe("fittingEntries", () => {
+describe("entriesConsistentWithSnapshot", () => {
   for (const [terms, first, snapshot, kept] of [
     [[1, 1], 1, undefined, 2],
     [[1, 1, 2], 1, meta(2, 1), 3],
@@ -109,7 +109,7 @@ describe("fittingEntries", () => {
     [[1, 2], 4, meta(5, 2), 2],
   ] as const) {
     it(`keeps ${kept} of ${terms.length} entries from ${first} on beside ${snapshot === undefined ? "no snapshot" : `a snapshot at ${snapshot.index}`}`, () => {
-      assert.equal(fittingEntries(entries(terms, first), snapshot).length, kept);
+      assert.equal(entriesConsistentWithSnapshot(entries(terms, first), snapshot).length, kept);
     });
   }
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { DEFAULT_TIMING } from "../../../../../src/cluster/raft/core/index.ts";
-import { ConfigurationHistory, configurationFault, configurationOf, planChange } from "../../../../../src/cluster/raft/core/membership.ts";
+import { ConfigurationHistory, validateRaftConfiguration, buildRaftConfiguration, planChange } from "../../../../../src/cluster/raft/core/membership.ts";
 import type { Entry, MembershipChange } from "../../../../../src/cluster/raft/core/types.ts";
 import { asIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
 import { bootstrapped, Cluster, emptyDisk, id, server, text, voters } from "./cluster.ts";
@@ -9,7 +9,7 @@ import { bootstrapped, Cluster, emptyDisk, id, server, text, voters } from "./cl
 const { electionTicks, withholdTicks } = DEFAULT_TIMING;
 const add = (name: string): MembershipChange & { readonly kind: "add-learner" } => ({ kind: "add-learner", id: id(name), address: `${name}:8300`, name });
 
-function refusals(cluster: Cluster, name: string): string[] {
+function rejectionCodes(cluster: Cluster, name: string): string[] {
   return cluster.at(name).effects.flatMap((effect) => (effect.kind === "refused" ? [effect.code] : []));
 }
 
@@ -24,7 +24,7 @@ function change(cluster: Cluster, name: string, what: MembershipChange): Cluster
 }
 
 describe("planChange (thesis §4.1)", () => {
-  const now = configurationOf([server("a"), server("b", "learner")]);
+  const now = buildRaftConfiguration([server("a"), server("b", "learner")]);
   for (const [what, outcome] of [
     [add("c"), "change"],
     [add("a"), "nothing"],
@@ -44,23 +44,23 @@ describe("planChange (thesis §4.1)", () => {
     });
   }
 
-  it("keeps a server's suffrage when its address changes, and the order by id", () => {
+  it("preserves suffrage and ID order when a server's address changes", () => {
     const plan = planChange(now, { ...add("a"), address: "elsewhere:1" });
     assert.deepEqual(plan.kind === "change" && plan.configuration.servers, [{ ...server("a"), address: "elsewhere:1" }, server("b", "learner")]);
   });
 
-  it("says what is wrong with a configuration to begin with", () => {
-    assert.equal(configurationFault([server("a")]), undefined);
-    assert.equal(configurationFault([server("a", "learner")]), "no voter");
-    assert.equal(configurationFault([server("a"), server("a")]), 'server "a" twice');
-    assert.equal(configurationFault([{ ...server("a"), address: "" }]), "a server without id or address");
+  it("reports why a bootstrap configuration is invalid", () => {
+    assert.equal(validateRaftConfiguration([server("a")]), undefined);
+    assert.equal(validateRaftConfiguration([server("a", "learner")]), "no voter");
+    assert.equal(validateRaftConfiguration([server("a"), server("a")]), 'server "a" twice');
+    assert.equal(validateRaftConfiguration([{ ...server("a"), address: "" }]), "a server without id or address");
   });
 });
 
 describe("ConfigurationHistory (thesis §4.1)", () => {
   const config = (index: number, ...names: string[]): Entry => ({ kind: "config", term: asTerm(1), index: asIndex(index), configuration: voters(...names) });
 
-  it("goes back to the one before when the log is truncated, and forgets when it is compacted", () => {
+  it("reverts on truncation and discards older configurations on compaction", () => {
     const history = new ConfigurationHistory(undefined, [config(1, "a"), config(5, "a", "b"), config(9, "a", "b", "c")]);
     assert.deepEqual([history.currentIndex, history.current], [9, voters("a", "b", "c")]);
     assert.deepEqual(history.at(asIndex(8)).index, 5);
@@ -73,7 +73,7 @@ describe("ConfigurationHistory (thesis §4.1)", () => {
     assert.equal(history.currentIndex, 5);
   });
 
-  it("takes the snapshot's word over older entries in the log's tail", () => {
+  it("prefers the snapshot's configuration to older log entries", () => {
     const meta = { index: asIndex(6), term: asTerm(1), configuration: voters("z"), configurationIndex: asIndex(6) };
     assert.deepEqual(new ConfigurationHistory(meta, [config(5, "a", "b"), config(7, "y")]).current, voters("y"));
     assert.deepEqual(new ConfigurationHistory(meta, [config(5, "a", "b")]).current, voters("z"));
@@ -81,13 +81,13 @@ describe("ConfigurationHistory (thesis §4.1)", () => {
 });
 
 describe("RaftCore, membership (Raft paper §6, thesis §4)", () => {
-  it("bootstraps only an empty log, and only with a configuration that works", () => {
+  it("bootstraps only an empty log with a valid configuration", () => {
     const cluster = new Cluster({ a: emptyDisk() });
     cluster.step("a", { kind: "bootstrap", servers: [] });
     cluster.step("a", { kind: "bootstrap", servers: [server("a")] });
     cluster.settle();
     cluster.step("a", { kind: "bootstrap", servers: [server("a")] });
-    assert.deepEqual(refusals(cluster, "a"), ["bad-request", "conflict"]);
+    assert.deepEqual(rejectionCodes(cluster, "a"), ["bad-request", "conflict"]);
     assert.deepEqual([cluster.at("a").core.role, cluster.at("a").core.commitIndex], ["leader", 2]);
   });
 
@@ -102,12 +102,12 @@ describe("RaftCore, membership (Raft paper §6, thesis §4)", () => {
     assert.ok(cluster.at("a").core.commitIndex < cluster.at("a").core.configurationIndex);
   });
 
-  it("makes one change at a time, and none before an entry of its own term is committed (§4.1)", () => {
+  it("allows one change at a time, and none before committing in its term (§4.1)", () => {
     const cluster = withNew();
     cluster.stuck.add("b").add("c");
     cluster.step("a", { kind: "change", change: add("d") });
     cluster.step("a", { kind: "change", change: { kind: "remove", id: id("b") } });
-    assert.deepEqual(refusals(cluster, "a"), ["conflict"]);
+    assert.deepEqual(rejectionCodes(cluster, "a"), ["conflict"]);
     cluster.stuck.clear();
     change(cluster.settle(), "a", { kind: "remove", id: id("b") });
     assert.deepEqual(
@@ -118,12 +118,12 @@ describe("RaftCore, membership (Raft paper §6, thesis §4)", () => {
     const fresh = Cluster.of(3);
     for (const name of ["b", "c"]) fresh.tick(name, withholdTicks);
     fresh.tick("a", electionTicks);
-    while (fresh.at("a").core.role !== "leader") fresh.nudge();
+    while (fresh.at("a").core.role !== "leader") fresh.advanceOnce();
     fresh.step("a", { kind: "change", change: add("d") });
-    assert.deepEqual(refusals(fresh, "a"), ["conflict"]);
+    assert.deepEqual(rejectionCodes(fresh, "a"), ["conflict"]);
   });
 
-  it("takes an uncommitted configuration back when another leader's log overrules it (§4.1)", () => {
+  it("reverts an uncommitted configuration that a new leader overwrites (§4.1)", () => {
     const cluster = withNew();
     cluster.isolate("a");
     change(cluster, "a", add("d"));
@@ -151,7 +151,7 @@ describe("RaftCore, membership (Raft paper §6, thesis §4)", () => {
     change(cluster, "a", add("d"));
     cluster.propose("a", "x", "y").settle();
     change(cluster, "a", { kind: "promote", id: id("d") });
-    assert.deepEqual(refusals(cluster, "a"), ["conflict"]);
+    assert.deepEqual(rejectionCodes(cluster, "a"), ["conflict"]);
 
     cluster.heal();
     cluster.run(10);
@@ -160,7 +160,7 @@ describe("RaftCore, membership (Raft paper §6, thesis §4)", () => {
     assert.deepEqual(cluster.at("d").content, ["x", "y"]);
   });
 
-  it("tells a removed server that it is out, then forgets it (§4.2.2)", () => {
+  it("replicates the removal to a removed server, then drops it (§4.2.2)", () => {
     const cluster = change(Cluster.of(3).elect("a"), "a", { kind: "remove", id: id("c") }).run(10);
     assert.equal(cluster.at("c").core.commitIndex, cluster.at("c").core.configurationIndex);
     assert.deepEqual(
@@ -171,20 +171,20 @@ describe("RaftCore, membership (Raft paper §6, thesis §4)", () => {
     assert.deepEqual(cluster.leaders, ["a"]);
   });
 
-  it("a leader that removes itself leads until that is committed, without counting itself, then goes (§4.2.2)", () => {
+  it("a leader that removes itself steps down once the others commit the removal (§4.2.2)", () => {
     const cluster = Cluster.of(3).elect("a");
     cluster.stuck.add("b");
     change(cluster, "a", { kind: "remove", id: id("a") });
-    assert.equal(cluster.at("a").core.role, "leader", "one of the two that count does not have it");
+    assert.equal(cluster.at("a").core.role, "leader", "one of the two remaining voters has not persisted it");
     cluster.stuck.clear();
     cluster.settle();
     assert.equal(cluster.at("a").core.role, "follower");
-    assert.equal(cluster.leaders.length, 1, "a successor was asked to stand at once");
+    assert.equal(cluster.leaders.length, 1, "leadership was handed off immediately");
     cluster.run(3 * electionTicks);
     assert.ok(!cluster.leaders.includes("a"));
   });
 
-  it("a leader that dies with its own removal only in its log is still able to come back (§4.2.2)", () => {
+  it("recovers when a leader crashes with its own removal only in its log (§4.2.2)", () => {
     const cluster = new Cluster({ a: bootstrapped(voters("a", "b")), b: bootstrapped(voters("a", "b")) }).elect("a");
     cluster.isolate("a");
     cluster.step("a", { kind: "change", change: { kind: "remove", id: id("a") } });
@@ -196,7 +196,7 @@ describe("RaftCore, membership (Raft paper §6, thesis §4)", () => {
     assert.deepEqual(cluster.at("b").core.configuration, voters("b"));
   });
 
-  it("a removed server that was not told cannot disturb the others (§4.2.3)", () => {
+  it("a server that is unaware of its removal cannot disrupt the cluster (§4.2.3)", () => {
     const cluster = Cluster.of(3).elect("a");
     cluster.isolate("c");
     change(cluster, "a", { kind: "remove", id: id("c") });
@@ -210,7 +210,7 @@ describe("RaftCore, membership (Raft paper §6, thesis §4)", () => {
     assert.deepEqual([cluster.leaders, cluster.at("a").core.term], [["a"], term]);
   });
 
-  it("ignores answers, and their terms, of servers that are no members", () => {
+  it("ignores responses and terms from non-members", () => {
     const cluster = Cluster.of(3).elect("a");
     const { term, commitIndex } = cluster.at("a").core;
     cluster.step("a", { kind: "receive", from: id("stranger"), message: { kind: "append-ok", term: asTerm(99), match: asIndex(1000) } });
@@ -218,7 +218,7 @@ describe("RaftCore, membership (Raft paper §6, thesis §4)", () => {
     assert.deepEqual([cluster.at("a").core.term, cluster.at("a").core.commitIndex, cluster.leaders], [term, commitIndex, ["a"]]);
   });
 
-  it("follows a leader that its own configuration does not know yet", () => {
+  it("follows a leader that is not in its configuration yet", () => {
     const joining = new Cluster({ d: emptyDisk() });
     joining.step("d", {
       kind: "receive",

@@ -7,7 +7,7 @@ import { asIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
 const entry = (index: number, term = 1): Entry => ({ kind: "noop", term: asTerm(term), index: asIndex(index) });
 
 describe("Outbox", () => {
-  it("asks for one write a step, before all else", () => {
+  it("emits one persist per step, before other effects", () => {
     const out = new Outbox(asIndex(0));
     out.push({ kind: "apply", upTo: asIndex(1) });
     out.writeHardState({ term: asTerm(2), votedFor: undefined });
@@ -18,7 +18,7 @@ describe("Outbox", () => {
     assert.deepEqual(out.take(asIndex(1)), []);
   });
 
-  it("knows how far the log is on disk when writes are done", () => {
+  it("advances the stable index as writes complete", () => {
     const out = new Outbox(asIndex(3));
     out.writeEntries([entry(4), entry(5)]);
     out.take(asIndex(5));
@@ -29,7 +29,7 @@ describe("Outbox", () => {
     assert.deepEqual([out.persisted(2), out.stable], [true, 6]);
   });
 
-  it("takes a late word of a write whose entries were truncated for no more than what is left of it", () => {
+  it("does not count truncated entries when an earlier write completes", () => {
     const out = new Outbox(asIndex(3));
     out.writeEntries([entry(4), entry(5), entry(6)]);
     out.take(asIndex(6));
@@ -42,7 +42,7 @@ describe("Outbox", () => {
     assert.equal(out.stable, 5);
   });
 
-  it("loses what was on disk when that is truncated", () => {
+  it("lowers the stable index on truncation", () => {
     const out = new Outbox(asIndex(9));
     out.truncateFrom(4);
     out.take(asIndex(3));

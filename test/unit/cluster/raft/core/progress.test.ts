@@ -8,14 +8,14 @@ import { id, voters } from "./cluster.ts";
 const fresh = (): Progress => new Progress(id("b"), true, asIndex(5), 0);
 
 describe("Progress", () => {
-  it("begins by asking, one append at a time", () => {
+  it("starts in the probe state with one append at a time", () => {
     const peer = fresh();
     assert.deepEqual([peer.state, peer.match, peer.next, peer.ready], ["probe", 0, 5, true]);
     peer.sentUpTo(asIndex(5), 10, 3);
     assert.deepEqual([peer.ready, peer.next, peer.pausedAt], [false, 5, 3]);
   });
 
-  it("runs ahead when the logs agree, and moves back to the match when it must ask again", () => {
+  it("pipelines in the replicate state and rewinds on returning to probe", () => {
     const peer = fresh();
     peer.acked(asIndex(4));
     peer.toReplicate();
@@ -28,7 +28,7 @@ describe("Progress", () => {
     assert.deepEqual([peer.state, peer.next, peer.inflight, peer.ready], ["probe", 8, 0, true]);
   });
 
-  it("stops at its limits of messages and of bytes, and goes on when one is answered", () => {
+  it("pauses at the in-flight limits and resumes after an ack", () => {
     const peer = fresh();
     peer.toReplicate();
     for (let n = 1; n <= MAX_INFLIGHT_MESSAGES; n++) peer.sentUpTo(asIndex(n), 1, 0);
@@ -44,14 +44,14 @@ describe("Progress", () => {
     assert.equal(heavy.ready, true);
   });
 
-  it("never takes an older answer for less than a newer one", () => {
+  it("ignores a stale ack", () => {
     const peer = fresh();
     peer.acked(asIndex(9));
     peer.acked(asIndex(3));
     assert.deepEqual([peer.match, peer.next], [9, 10]);
   });
 
-  it("gets no appends while it receives a snapshot", () => {
+  it("sends no appends during a snapshot transfer", () => {
     const peer = fresh();
     const meta = { index: asIndex(3), term: asTerm(1), configuration: voters("a"), configurationIndex: asIndex(1) };
     peer.toSnapshot({ meta, sizeBytes: 10, acked: 0, sent: 0, progressAt: 0 });

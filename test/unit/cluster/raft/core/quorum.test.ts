@@ -31,9 +31,9 @@ describe("quorumValue", () => {
     it(`of ${JSON.stringify(values)} is ${reached}`, () => assert.equal(quorumValue([...values], values.length), reached));
   }
 
-  it("looks at the first `count` values only", () => assert.equal(quorumValue([1, 2, 3, 99, 99, 99], 3), 2));
+  it("considers only the first `count` values", () => assert.equal(quorumValue([1, 2, 3, 99, 99, 99], 3), 2));
 
-  it("is what sorting says, for every order of five", () => {
+  it("returns the median for every permutation of five values", () => {
     const orders = (rest: readonly number[]): number[][] =>
       rest.length === 0 ? [[]] : rest.flatMap((each, at) => orders(rest.toSpliced(at, 1)).map((tail) => [each, ...tail]));
     for (const order of orders([1, 2, 2, 4, 5])) assert.equal(quorumValue(order, 5), 2);

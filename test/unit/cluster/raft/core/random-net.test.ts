@@ -3,8 +3,8 @@ import { describe, it } from "node:test";
 import type { Entry } from "../../../../../src/cluster/raft/core/types.ts";
 import { bootstrapped, Cluster, emptyDisk, id, type Server, voters } from "./cluster.ts";
 
-/** Small numbers from one seed (xorshift). */
-function chance(seed: number): (below: number) => number {
+/** Returns a seeded xorshift generator. */
+function createRandom(seed: number): (below: number) => number {
   let state = (seed * 2654435761 + 88675123) >>> 0 || 1;
   return (below) => {
     state ^= state << 13;
@@ -15,12 +15,12 @@ function chance(seed: number): (below: number) => number {
   };
 }
 
-/** Raft paper, figure 3, as checks on all that was ever seen. */
+/** Checks the safety properties in figure 3 of the Raft paper over the whole run. */
 class Checker {
   readonly #leaderOf = new Map<number, string>();
   readonly #committed = new Map<number, Entry>();
 
-  look(servers: Iterable<Server>): void {
+  checkLeaders(servers: Iterable<Server>): void {
     const all = [...servers];
     for (const server of all) {
       const { core } = server;
@@ -38,7 +38,7 @@ class Checker {
     }
   }
 
-  /** State machine safety: what is committed at an index is the same for ever. */
+  /** State machine safety: the entry committed at an index never changes. */
   committed(server: Server, from: number): void {
     for (let index = Math.max(from, server.core.firstIndex); index <= server.core.commitIndex; index++) {
       const entry = server.core.entryAt(index);
@@ -73,7 +73,7 @@ function plain(entry: Entry): unknown {
 
 const NAMES = ["a", "b", "c", "d"];
 
-class Storm {
+class Fuzzer {
   readonly cluster: Cluster;
   readonly checker = new Checker();
   readonly #pick: (below: number) => number;
@@ -82,7 +82,7 @@ class Storm {
   #reads = 0;
 
   constructor(seed: number) {
-    this.#pick = chance(seed);
+    this.#pick = createRandom(seed);
     const random = (_: string, below: number): number => this.#pick(below);
     const three = voters("a", "b", "c");
     this.cluster = new Cluster(
@@ -99,7 +99,7 @@ class Storm {
     const { cluster } = this;
     const roll = this.#pick(1000);
     const name = this.#name();
-    if (roll < 560) this.#mail();
+    if (roll < 560) this.#deliverRandomMessage();
     else if (roll < 720) cluster.post(name, cluster.at(name).sync());
     else if (roll < 860) for (const each of NAMES) cluster.tick(each, 1, 1);
     else if (roll < 950) cluster.propose(name, `${++this.#proposed}`);
@@ -115,22 +115,22 @@ class Storm {
     this.#check();
   }
 
-  #mail(): void {
-    const { letters } = this.cluster;
+  #deliverRandomMessage(): void {
+    const { inFlight: letters } = this.cluster;
     if (letters.length === 0) return;
     const at = this.#pick(3) === 0 ? this.#pick(letters.length) : 0;
-    const [letter] = letters.splice(at, 1);
-    if (letter === undefined) return;
+    const [envelope] = letters.splice(at, 1);
+    if (envelope === undefined) return;
     const fate = this.#pick(20);
     if (fate === 0) return;
-    if (fate === 1) letters.push(letter);
-    this.cluster.deliver(letter);
+    if (fate === 1) letters.push(envelope);
+    this.cluster.deliver(envelope);
   }
 
   #crash(name: string): void {
     const { cluster } = this;
-    // What was on its way to a process dies with its connections.
-    cluster.letters = cluster.letters.filter((letter) => letter.to !== name);
+    // Messages in flight to a crashed process are lost.
+    cluster.inFlight = cluster.inFlight.filter((envelope) => envelope.to !== name);
     cluster.at(name).crash();
     this.#seen.set(name, 0);
     cluster.step(name, { kind: "start" });
@@ -150,7 +150,7 @@ class Storm {
   }
 
   #check(): void {
-    this.checker.look(this.cluster.servers.values());
+    this.checker.checkLeaders(this.cluster.servers.values());
     for (const server of this.cluster.servers.values()) {
       const seen = this.#seen.get(server.name) ?? 0;
       if (server.core.commitIndex === seen) continue;
@@ -167,13 +167,13 @@ class Storm {
     }
   }
 
-  /** Calm weather: the cluster must find a leader and agree. */
-  calm(): void {
+  /** Stops injecting faults and checks that the cluster elects a leader and converges. */
+  assertConverges(): void {
     const { cluster } = this;
     cluster.heal();
-    cluster.letters = [];
+    cluster.inFlight = [];
     cluster.run(600);
-    assert.equal(cluster.leaders.length, 1, "one leader in calm weather");
+    assert.equal(cluster.leaders.length, 1, "one leader after faults stop");
     const leader = cluster.at(cluster.leaders[0] ?? "");
     cluster.propose(leader.name, "last").settle().run(20);
     for (const server of leader.core.configuration.servers) {
@@ -187,14 +187,14 @@ describe("RaftCore in a random network (Raft paper, figure 3)", () => {
   const { RAFT_SEED, RAFT_SEEDS } = process.env;
   const first = Number(RAFT_SEED ?? 1);
   for (let seed = first; seed < first + Number(RAFT_SEEDS ?? (RAFT_SEED === undefined ? 60 : 1)); seed++) {
-    it(`keeps its five promises, and the lease, seed=${seed}`, () => {
-      const storm = new Storm(seed);
+    it(`preserves the safety properties and the lease invariant, seed=${seed}`, () => {
+      const fuzzer = new Fuzzer(seed);
       for (let n = 0; n < 6000; n++) {
-        storm.act();
-        if (n % 100 === 0) storm.deepCheck();
+        fuzzer.act();
+        if (n % 100 === 0) fuzzer.deepCheck();
       }
-      storm.deepCheck();
-      storm.calm();
+      fuzzer.deepCheck();
+      fuzzer.assertConverges();
     });
   }
 });

@@ -1,9 +1,9 @@
 import type { Effect, Persist } from "../../../../../src/cluster/raft/core/effects.ts";
 import type { RaftEvent } from "../../../../../src/cluster/raft/core/events.ts";
 import { DEFAULT_TIMING, RaftCore, type RaftTiming } from "../../../../../src/cluster/raft/core/index.ts";
-import { configurationOf } from "../../../../../src/cluster/raft/core/membership.ts";
+import { buildRaftConfiguration } from "../../../../../src/cluster/raft/core/membership.ts";
 import type { RaftMessage } from "../../../../../src/cluster/raft/core/messages.ts";
-import { fittingEntries } from "../../../../../src/cluster/raft/core/state.ts";
+import { entriesConsistentWithSnapshot } from "../../../../../src/cluster/raft/core/state.ts";
 import type { Configuration, Entry, HardState, ServerEntry, SnapshotMeta } from "../../../../../src/cluster/raft/core/types.ts";
 import { asIndex, asNodeId, asTerm, type NodeId } from "../../../../../src/lib/util/ids.ts";
 
@@ -15,10 +15,10 @@ export function server(name: string, suffrage: "voter" | "learner" = "voter"): S
 }
 
 export function voters(...names: string[]): Configuration {
-  return configurationOf(names.map((name) => server(name)));
+  return buildRaftConfiguration(names.map((name) => server(name)));
 }
 
-/** What a crash leaves behind. */
+/** The state that survives a crash. */
 export interface Disk {
   hardState: HardState;
   snapshot: { meta: SnapshotMeta; sizeBytes: number; content: readonly string[] } | undefined;
@@ -29,7 +29,7 @@ export function emptyDisk(): Disk {
   return { hardState: { term: asTerm(0), votedFor: undefined }, snapshot: undefined, entries: [] };
 }
 
-/** A disk whose log begins with this configuration, as bootstrap writes it. */
+/** Builds a disk that was bootstrapped with this configuration. */
 export function bootstrapped(configuration: Configuration): Disk {
   const entry: Entry = { kind: "config", term: asTerm(1), index: asIndex(1), configuration };
   return { hardState: { term: asTerm(1), votedFor: undefined }, snapshot: undefined, entries: [entry] };
@@ -38,11 +38,11 @@ export function bootstrapped(configuration: Configuration): Disk {
 export interface Settings {
   readonly timing?: RaftTiming;
   readonly tail?: { readonly entries: number; readonly bytes: number };
-  /** Election timeouts: `spread[name]` is what the random source gives; 0 by default, so times can be told beforehand. */
+  /** Random source for election timeouts. Defaults to 0 so that timing is predictable. */
   readonly random?: (name: string, below: number) => number;
 }
 
-/** One server as a test sees it: a core, its disk, and a state machine that keeps the commands it was given. */
+/** A test server: a Raft core, a fake disk and a state machine that records commands. */
 export class Server {
   readonly name: string;
   readonly settings: Settings;
@@ -50,16 +50,16 @@ export class Server {
   core: RaftCore;
   applied = 0;
   content: string[] = [];
-  /** All effects since the last look. */
+  /** Effects emitted so far. */
   effects: Effect[] = [];
   onEffect: (effect: Effect) => void = () => {};
-  /** What the disk still has to do, in order. */
+  /** Pending disk operations, in order. */
   readonly writes: (Persist | (Effect & { readonly kind: "compact" }))[] = [];
-  /** Messages that wait for the disk. */
+  /** Messages waiting for a write to complete. */
   held: { readonly after: number; readonly to: NodeId; readonly message: RaftMessage }[] = [];
   incoming: { meta: SnapshotMeta; bytes: Buffer[] } | undefined;
-  asked = 0;
-  /** The snapshot that is being sent: it stays open when a newer one is saved. */
+  lastSequence = 0;
+  /** The snapshot being sent. It stays readable after a newer one is saved. */
   #reading: Disk["snapshot"];
 
   constructor(name: string, disk: Disk, settings: Settings) {
@@ -70,7 +70,7 @@ export class Server {
     this.#restoreContent();
   }
 
-  /** Loses what was not synced. */
+  /** Restarts the server, discarding unsynced state. */
   crash(): void {
     this.writes.length = 0;
     this.held = [];
@@ -87,7 +87,7 @@ export class Server {
 
   #open(): RaftCore {
     const { timing = DEFAULT_TIMING, tail = { entries: 10, bytes: 1e6 }, random = () => 0 } = this.settings;
-    this.disk.entries = [...fittingEntries(this.disk.entries, this.disk.snapshot?.meta)];
+    this.disk.entries = [...entriesConsistentWithSnapshot(this.disk.entries, this.disk.snapshot?.meta)];
     const { hardState, snapshot, entries } = this.disk;
     return new RaftCore({
       id: id(this.name),
@@ -98,7 +98,7 @@ export class Server {
     });
   }
 
-  /** Steps the core; gives the messages that may leave now. */
+  /** Steps the core and returns the messages that can be sent now. */
   step(event: RaftEvent): { readonly to: NodeId; readonly message: RaftMessage }[] {
     const out: { readonly to: NodeId; readonly message: RaftMessage }[] = [];
     const later: RaftEvent[] = [];
@@ -114,12 +114,12 @@ export class Server {
   #perform(effect: Effect, out: { to: NodeId; message: RaftMessage }[], later: RaftEvent[]): void {
     switch (effect.kind) {
       case "persist":
-        this.asked = effect.sequence;
+        this.lastSequence = effect.sequence;
         this.writes.push(effect);
         break;
       case "send":
         if (effect.when === "now" || !this.writes.some((write) => write.kind === "persist")) out.push(effect);
-        else this.held.push({ after: this.asked, to: effect.to, message: effect.message });
+        else this.held.push({ after: this.lastSequence, to: effect.to, message: effect.message });
         break;
       case "apply":
         this.apply(effect.upTo);
@@ -150,7 +150,7 @@ export class Server {
       case "refused":
       case "read-ready":
       case "transfer-failed":
-        break; // for the test to look at
+        break; // only recorded for assertions
     }
   }
 
@@ -174,7 +174,7 @@ export class Server {
     }
   }
 
-  /** Finishes the oldest write; gives the messages that waited for it and what follows. */
+  /** Completes the oldest write and returns the messages that this releases or triggers. */
   sync(): { readonly to: NodeId; readonly message: RaftMessage }[] {
     const write = this.writes.shift();
     if (write === undefined) return [];
@@ -192,7 +192,7 @@ export class Server {
     return [...free, ...this.step({ kind: "persisted", sequence: write.sequence })];
   }
 
-  /** Makes a snapshot of what is applied and synced. */
+  /** Takes a snapshot if all applied entries are synced. */
   snapshot(): RaftEvent | undefined {
     const meta = this.applied <= this.core.stableIndex ? this.core.snapshotMetaAt(asIndex(this.applied)) : undefined;
     if (meta === undefined) return undefined;

@@ -9,8 +9,8 @@ import { bootstrapped, Cluster, emptyDisk, id, voters } from "./cluster.ts";
 const { electionTicks, heartbeatTicks, withholdTicks } = DEFAULT_TIMING;
 const TAIL = { tail: { entries: 2, bytes: 1e6 } };
 
-/** a leads, c is away, the log behind the snapshot is cut. */
-function behind(commands = 12, size = 1): Cluster {
+/** Builds a cluster in which a leads, c is partitioned, and the leader's log is compacted. */
+function createLaggingCluster(commands = 12, size = 1): Cluster {
   const cluster = Cluster.of(3, TAIL).elect("a");
   cluster.isolate("c");
   for (let n = 0; n < commands; n++) cluster.propose("a", `${n}`.padEnd(size, ".")).settle();
@@ -26,22 +26,22 @@ function save(cluster: Cluster, name = "a"): Cluster {
 function chunksTo(cluster: Cluster, name: string): SnapshotChunk[] {
   const chunks: SnapshotChunk[] = [];
   const before = cluster.watch;
-  cluster.watch = (letter) => {
-    if (letter.to === name && letter.message.kind === "snapshot") chunks.push(letter.message);
-    return before(letter);
+  cluster.watch = (envelope) => {
+    if (envelope.to === name && envelope.message.kind === "snapshot") chunks.push(envelope.message);
+    return before(envelope);
   };
   return chunks;
 }
 
-/** Delivers letters one by one, with heartbeats when there are none, until it is so. */
+/** Delivers messages one at a time, sending heartbeats when idle, until `done` returns true. */
 function sendUntil(cluster: Cluster, done: () => boolean): void {
-  for (let n = 0; n < 2000 && !done(); n++) if (!cluster.nudge()) cluster.tick("a", heartbeatTicks);
+  for (let n = 0; n < 2000 && !done(); n++) if (!cluster.advanceOnce()) cluster.tick("a", heartbeatTicks);
   assert.ok(done());
 }
 
 describe("RaftCore, log compaction (Raft paper §7)", () => {
-  it("cuts the log behind a snapshot but keeps a tail, by count", () => {
-    const cluster = behind(12);
+  it("compacts the log after a snapshot and retains the configured number of entries", () => {
+    const cluster = createLaggingCluster(12);
     const { core } = cluster.at("a");
     assert.equal(core.snapshotIndex, core.commitIndex);
     assert.equal(core.firstIndex, core.lastIndex - 1);
@@ -51,15 +51,15 @@ describe("RaftCore, log compaction (Raft paper §7)", () => {
     );
   });
 
-  it("keeps no more of a tail than its bytes allow", () => {
+  it("caps the retained entries by size", () => {
     const cluster = Cluster.of(1, { tail: { entries: 100, bytes: 500 } }).settle();
     for (let n = 0; n < 10; n++) cluster.propose("a", "x".repeat(150)).settle();
     save(cluster);
     assert.equal(cluster.at("a").core.lastIndex - cluster.at("a").core.firstIndex + 1, 2);
   });
 
-  it("an older snapshot, or the same again, changes nothing", () => {
-    const cluster = behind(12);
+  it("ignores an older snapshot", () => {
+    const cluster = createLaggingCluster(12);
     const { core } = cluster.at("a");
     const first = core.firstIndex;
     cluster.step("a", {
@@ -70,7 +70,7 @@ describe("RaftCore, log compaction (Raft paper §7)", () => {
     assert.deepEqual([core.firstIndex, core.configuration], [first, voters("a", "b", "c")]);
   });
 
-  it("stands for the configuration as of its index, not the one in force now", () => {
+  it("records the configuration at the snapshot index rather than the current one", () => {
     const cluster = Cluster.of(3, TAIL).elect("a").propose("a", "x").settle();
     const index = cluster.at("a").core.commitIndex;
     cluster.isolate("b");
@@ -82,8 +82,8 @@ describe("RaftCore, log compaction (Raft paper §7)", () => {
 });
 
 describe("RaftCore, snapshot install (Raft paper §7, figure 13)", () => {
-  it("brings a follower that is too far behind up by a snapshot, then by the log", () => {
-    const cluster = behind();
+  it("catches up a lagging follower with a snapshot followed by the log", () => {
+    const cluster = createLaggingCluster();
     cluster.heal();
     cluster
       .propose("a", "after")
@@ -97,7 +97,7 @@ describe("RaftCore, snapshot install (Raft paper §7, figure 13)", () => {
     );
   });
 
-  it("replaces a log that disagrees, on disk too (figure 13, step 7)", () => {
+  it("discards a conflicting log in memory and on disk (figure 13, step 7)", () => {
     const cluster = Cluster.of(3, TAIL).elect("c");
     cluster.isolate("c");
     cluster
@@ -120,8 +120,8 @@ describe("RaftCore, snapshot install (Raft paper §7, figure 13)", () => {
     assert.ok(c.core.lastIndex >= c.core.snapshotIndex);
   });
 
-  it("is refused politely when it is here already: what follows it stays (figure 13, step 6)", () => {
-    const cluster = behind();
+  it("acknowledges a snapshot that the log already covers and keeps later entries (figure 13, step 6)", () => {
+    const cluster = createLaggingCluster();
     const b = cluster.at("b");
     const last = b.core.lastIndex;
     const meta = { index: asIndex(4), term: asTerm(2), configuration: voters("a", "b", "c"), configurationIndex: asIndex(1) };
@@ -134,52 +134,52 @@ describe("RaftCore, snapshot install (Raft paper §7, figure 13)", () => {
     assert.equal(b.core.lastIndex, last);
   });
 
-  it("sends a large one in chunks, no more of them on their way than a window", () => {
-    const cluster = behind(12, 400_000);
+  it("sends a large snapshot in chunks within the flow control window", () => {
+    const cluster = createLaggingCluster(12, 400_000);
     const chunks = chunksTo(cluster, "c");
     cluster.heal();
-    let most = 0;
+    let maxInFlight = 0;
     sendUntil(cluster, () => {
-      const onTheWay = cluster.letters.reduce((bytes, { message }) => bytes + (message.kind === "snapshot" ? message.data.length : 0), 0);
-      most = Math.max(most, onTheWay);
+      const inFlightBytes = cluster.inFlight.reduce((bytes, { message }) => bytes + (message.kind === "snapshot" ? message.data.length : 0), 0);
+      maxInFlight = Math.max(maxInFlight, inFlightBytes);
       return cluster.at("c").content.length === 12;
     });
     assert.ok(chunks.length > 15);
     assert.ok(chunks.every((chunk) => chunk.data.length <= SNAPSHOT_CHUNK_BYTES));
-    assert.ok(most <= SNAPSHOT_WINDOW_BYTES);
+    assert.ok(maxInFlight <= SNAPSHOT_WINDOW_BYTES);
     assert.deepEqual(cluster.at("c").content, cluster.at("a").content);
   });
 
-  it("goes on where it was when the connection breaks", () => {
-    const cluster = behind(12, 400_000);
+  it("resumes a transfer after the connection breaks", () => {
+    const cluster = createLaggingCluster(12, 400_000);
     const chunks = chunksTo(cluster, "c");
     cluster.heal();
     sendUntil(cluster, () => chunks.length >= 8);
     const had = cluster.at("c").effects.findLast((effect) => effect.kind === "receive-chunk");
-    cluster.letters = [];
+    cluster.inFlight = [];
     cluster.step("a", { kind: "unreachable", id: id("c") });
     cluster.run(3 * withholdTicks);
     assert.deepEqual(cluster.at("c").content, cluster.at("a").content);
     const again = chunks.slice(8).map((chunk) => chunk.offset);
-    assert.ok(had?.kind === "receive-chunk" && Math.min(...again) >= had.offset, "nothing is sent again that was written");
+    assert.ok(had?.kind === "receive-chunk" && Math.min(...again) >= had.offset, "written chunks are not resent");
   });
 
-  it("begins again when the receiver has forgotten what it had", () => {
-    const cluster = behind(12, 400_000);
+  it("restarts a transfer after the receiver crashes", () => {
+    const cluster = createLaggingCluster(12, 400_000);
     const chunks = chunksTo(cluster, "c");
     cluster.heal();
     sendUntil(cluster, () => chunks.length >= 8);
-    cluster.letters = [];
+    cluster.inFlight = [];
     cluster.at("c").crash();
     cluster.run(6 * withholdTicks);
     assert.deepEqual(cluster.at("c").content, cluster.at("a").content);
   });
 
-  it("chunks that come twice, or too early, do no harm", () => {
-    const cluster = behind(12, 400_000);
+  it("tolerates duplicate and reordered chunks", () => {
+    const cluster = createLaggingCluster(12, 400_000);
     let count = 0;
-    cluster.watch = (letter) => {
-      if (letter.message.kind === "snapshot") cluster.letters.splice(count++ % 2 === 0 ? 0 : cluster.letters.length, 0, letter);
+    cluster.watch = (envelope) => {
+      if (envelope.message.kind === "snapshot") cluster.inFlight.splice(count++ % 2 === 0 ? 0 : cluster.inFlight.length, 0, envelope);
       return true;
     };
     cluster.heal();
@@ -187,47 +187,48 @@ describe("RaftCore, snapshot install (Raft paper §7, figure 13)", () => {
     assert.deepEqual(cluster.at("c").content, cluster.at("a").content);
   });
 
-  it("a newer snapshot does not take the place of an unfinished one while the log reaches back to that", () => {
-    const cluster = behind(12, 400_000);
+  it("finishes an ongoing transfer when a newer snapshot is taken", () => {
+    const cluster = createLaggingCluster(12, 400_000);
     const chunks = chunksTo(cluster, "c");
     cluster.heal();
     sendUntil(cluster, () => chunks.length >= 5);
     const first = chunks[0]?.meta.index;
-    // Many more entries, and a new snapshot, while it goes on: the log behind the first one is kept for it.
-    const { letters } = cluster;
-    cluster.letters = [];
+    // Append entries and take a new snapshot during the transfer. The log after the first snapshot
+    // must be retained.
+    const { inFlight: letters } = cluster;
+    cluster.inFlight = [];
     cluster.cut.add("a>c");
     for (let n = 0; n < 20; n++) cluster.propose("a", `more ${n}`).settle();
     cluster.cut.clear();
     save(cluster);
-    cluster.letters.push(...letters);
+    cluster.inFlight.push(...letters);
     assert.ok(cluster.at("a").core.snapshotIndex > (first ?? 0));
     assert.equal(cluster.at("a").core.firstIndex, (first ?? 0) + 1);
     cluster.run(6 * withholdTicks);
     assert.deepEqual(new Set(chunks.map((chunk) => chunk.meta.index)), new Set([first]));
     assert.deepEqual(cluster.at("c").content, cluster.at("a").content);
     save(cluster.propose("a", "then").settle());
-    assert.equal(cluster.at("a").core.firstIndex, cluster.at("a").core.lastIndex - 1, "and let go afterwards");
+    assert.equal(cluster.at("a").core.firstIndex, cluster.at("a").core.lastIndex - 1, "the log is compacted after the transfer");
   });
 
-  it("a peer that no longer answers holds the log back for an election timeout only", () => {
-    const cluster = behind(12, 400_000);
+  it("retains the log for an unresponsive peer for only one election timeout", () => {
+    const cluster = createLaggingCluster(12, 400_000);
     const chunks = chunksTo(cluster, "c");
     cluster.heal();
     sendUntil(cluster, () => chunks.length >= 5);
     cluster.isolate("c");
-    cluster.letters = [];
+    cluster.inFlight = [];
     cluster.run(electionTicks + heartbeatTicks);
     for (let n = 0; n < 5; n++) cluster.propose("a", `more ${n}`).settle();
     save(cluster);
     assert.equal(cluster.at("a").core.firstIndex, cluster.at("a").core.lastIndex - 1);
     cluster.heal();
     cluster.run(12 * withholdTicks);
-    assert.deepEqual(cluster.at("c").content, cluster.at("a").content, "it gets the newer one then");
+    assert.deepEqual(cluster.at("c").content, cluster.at("a").content, "the peer receives the newer snapshot");
   });
 
-  it("a receiver that cannot write it is tried again later, not at once", () => {
-    const cluster = behind(12);
+  it("remains leader when a receiver fails to write a snapshot", () => {
+    const cluster = createLaggingCluster(12);
     const chunks = chunksTo(cluster, "c");
     const term = cluster.at("a").core.term;
     cluster.heal();
@@ -243,7 +244,7 @@ describe("RaftCore, snapshot install (Raft paper §7, figure 13)", () => {
     assert.equal(cluster.leaders.length, 1);
   });
 
-  it("serves a learner that joins a cluster whose log is cut", () => {
+  it("sends a snapshot to a learner that joins after compaction", () => {
     const three = voters("a", "b", "c");
     const cluster = new Cluster({ a: bootstrapped(three), b: bootstrapped(three), c: bootstrapped(three), d: emptyDisk() }, TAIL).elect("a");
     for (let n = 0; n < 12; n++) cluster.propose("a", `${n}`).settle();
@@ -254,8 +255,8 @@ describe("RaftCore, snapshot install (Raft paper §7, figure 13)", () => {
     assert.deepEqual(cluster.at("d").core.configuration, cluster.at("a").core.configuration);
   });
 
-  it("begins with a newer snapshot when the one asked for is gone", () => {
-    const cluster = behind(12);
+  it("recovers when the snapshot being sent is missing", () => {
+    const cluster = createLaggingCluster(12);
     const gone = cluster.at("a").core.snapshotIndex;
     cluster.heal();
     cluster.step("a", { kind: "snapshot-missing", to: id("c"), index: gone });

@@ -6,17 +6,17 @@ import type { MembershipChange } from "../../../../../src/cluster/raft/core/type
 import { bootstrapped, Cluster, emptyDisk, id, voters } from "./cluster.ts";
 import { describeConfiguration, describeEffect, describeEntry } from "./describe-effect.ts";
 
-const FOLDER = fileURLToPath(new URL("../../../../fixtures/transcripts/raft/", import.meta.url));
+const TRANSCRIPT_DIR = fileURLToPath(new URL("../../../../fixtures/transcripts/raft/", import.meta.url));
 
-/** Runs the commands of a transcript, each a line that begins with `> `, and tells what the servers did. */
-class Story {
+/** Runs a transcript's commands (lines starting with `> `) and returns the servers' effects. */
+class TranscriptRunner {
   #cluster = new Cluster({});
   readonly #tails = { entries: 2, bytes: 1e6 };
 
   run(line: string): string[] {
     const [command = "", ...words] = line.split(" ");
     this.#do(command, words);
-    return command === "show" ? this.#show() : this.#tell();
+    return command === "show" ? this.#show() : this.#takeLines();
   }
 
   #do(command: string, words: readonly string[]): void {
@@ -33,10 +33,10 @@ class Story {
         return void cluster.settle();
       case "lead":
         cluster.elect(first);
-        this.#tell();
-        return this.#told(`${first} is leader in term ${cluster.at(first).core.term}, and everybody has heard it`);
+        this.#takeLines();
+        return this.#addLine(`${first} is leader in term ${cluster.at(first).core.term}, and everybody has heard it`);
       case "vote":
-        while (cluster.at(first).core.role !== "leader") cluster.nudge();
+        while (cluster.at(first).core.role !== "leader") cluster.advanceOnce();
         return undefined;
       case "hold":
         return void cluster.stuck.add(first);
@@ -49,11 +49,11 @@ class Story {
       case "heal":
         return cluster.heal();
       case "crash":
-        cluster.letters = cluster.letters.filter((letter) => letter.to !== first);
+        cluster.inFlight = cluster.inFlight.filter((envelope) => envelope.to !== first);
         cluster.at(first).crash();
         return cluster.step(first, { kind: "start" });
       case "change":
-        return cluster.step(first, { kind: "change", change: changeOf(second, rest[0] ?? "") });
+        return cluster.step(first, { kind: "change", change: parseChange(second, rest[0] ?? "") });
       case "transfer":
         return cluster.step(first, { kind: "transfer", to: second === "" ? undefined : id(second) });
       case "read":
@@ -73,7 +73,7 @@ class Story {
     }
   }
 
-  /** `cluster a b c + d`: three voters, and one whose disk is empty. */
+  /** Handles `cluster a b c + d`, which creates three voters and one server with an empty disk. */
   #begin(words: readonly string[]): void {
     const plus = words.indexOf("+");
     const names = plus < 0 ? words : words.slice(0, plus);
@@ -87,11 +87,11 @@ class Story {
 
   readonly #lines: string[] = [];
 
-  #told(line: string): void {
+  #addLine(line: string): void {
     this.#lines.push(line);
   }
 
-  #tell(): string[] {
+  #takeLines(): string[] {
     return this.#lines.splice(0);
   }
 
@@ -107,29 +107,29 @@ class Story {
   }
 }
 
-function changeOf(kind: string, which: string): MembershipChange {
+function parseChange(kind: string, which: string): MembershipChange {
   if (kind === "add-learner") return { kind, id: id(which), address: `${which}:8300`, name: which };
   if (kind === "promote" || kind === "demote" || kind === "remove") return { kind, id: id(which) };
   throw new Error(`Unknown change "${kind}"`);
 }
 
 function play(text: string): string {
-  const story = new Story();
+  const runner = new TranscriptRunner();
   const out: string[] = [];
   for (const line of text.split("\n")) {
-    if (line.startsWith("> ")) out.push(line, ...story.run(line.slice(2)).map((told) => `  ${told}`));
+    if (line.startsWith("> ")) out.push(line, ...runner.run(line.slice(2)).map((output) => `  ${output}`));
     else if (line.startsWith("#") || line === "") out.push(line);
   }
   return out.join("\n");
 }
 
 describe("RaftCore tells its stories as written (test/fixtures/transcripts/raft, UPDATE=1 rewrites)", () => {
-  for (const file of readdirSync(FOLDER).filter((name) => name.endsWith(".txt"))) {
+  for (const file of readdirSync(TRANSCRIPT_DIR).filter((name) => name.endsWith(".txt"))) {
     it(file, () => {
-      const written = readFileSync(`${FOLDER}${file}`, "utf8");
-      const told = play(written);
-      if (process.env["UPDATE"] === "1") writeFileSync(`${FOLDER}${file}`, told);
-      else assert.equal(told, written);
+      const written = readFileSync(`${TRANSCRIPT_DIR}${file}`, "utf8");
+      const output = play(written);
+      if (process.env["UPDATE"] === "1") writeFileSync(`${TRANSCRIPT_DIR}${file}`, output);
+      else assert.equal(output, written);
     });
   }
 });

@@ -7,14 +7,14 @@ const { electionTicks, heartbeatTicks } = DEFAULT_TIMING;
 const last = (cluster: Cluster, name: string, kind: string): unknown => cluster.at(name).effects.findLast((effect) => effect.kind === kind);
 
 describe("RaftCore, leadership transfer (thesis §3.10)", () => {
-  it("hands over within a round trip, withheld votes notwithstanding", () => {
+  it("transfers leadership in one round trip despite vote withholding", () => {
     const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
     cluster.step("a", { kind: "transfer", to: id("c") });
     cluster.settle();
     assert.deepEqual([cluster.leaders, cluster.at("a").core.leader], [["c"], "c"]);
   });
 
-  it("first brings the successor up to date, and refuses proposals meanwhile", () => {
+  it("catches up the target first and rejects proposals in the meantime", () => {
     const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
     cluster.stuck.add("c");
     cluster.propose("a", "x");
@@ -28,7 +28,7 @@ describe("RaftCore, leadership transfer (thesis §3.10)", () => {
     assert.deepEqual([cluster.leaders, cluster.at("c").content], [["c"], ["x"]]);
   });
 
-  it("chooses the voter that is furthest on when none is named", () => {
+  it("picks the most up-to-date voter when no target is specified", () => {
     const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
     cluster.stuck.add("b");
     cluster.propose("a", "x").settle();
@@ -38,7 +38,7 @@ describe("RaftCore, leadership transfer (thesis §3.10)", () => {
     assert.deepEqual(cluster.leaders, ["c"]);
   });
 
-  it("gives up after an election timeout, and goes on", () => {
+  it("aborts the transfer after an election timeout and keeps leading", () => {
     const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
     cluster.isolate("c");
     cluster.step("a", { kind: "transfer", to: id("c") });
@@ -50,16 +50,16 @@ describe("RaftCore, leadership transfer (thesis §3.10)", () => {
 
   for (const [to, why] of [
     [id("a"), "itself"],
-    [id("z"), "a stranger"],
+    [id("z"), "a non-member"],
   ] as const) {
-    it(`refuses to hand over to ${why}`, () => {
+    it(`rejects a transfer to ${why}`, () => {
       const cluster = Cluster.of(3).elect("a");
       cluster.step("a", { kind: "transfer", to });
       assert.equal((last(cluster, "a", "refused") as { code: string }).code, "conflict");
     });
   }
 
-  it("one hand-over at a time; a follower has nothing to hand over", () => {
+  it("rejects a concurrent transfer and a transfer from a follower", () => {
     const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
     cluster.step("a", { kind: "transfer", to: id("b") });
     cluster.step("a", { kind: "transfer", to: id("c") });
@@ -69,8 +69,8 @@ describe("RaftCore, leadership transfer (thesis §3.10)", () => {
   });
 });
 
-describe("RaftCore, a leader that cannot do its work", () => {
-  it("hands over when its disk stands still and another's does not", () => {
+describe("RaftCore, stalled or resigning leader", () => {
+  it("transfers leadership when only its own disk stalls", () => {
     const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
     cluster.stuck.add("a");
     cluster.propose("a", "x").settle();
@@ -83,7 +83,7 @@ describe("RaftCore, a leader that cannot do its work", () => {
     assert.deepEqual(cluster.at("a").content, ["x"]);
   });
 
-  it("stays when all disks stand still: nobody would do better", () => {
+  it("remains leader when all disks stall", () => {
     const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
     for (const name of ["a", "b", "c"]) cluster.stuck.add(name);
     cluster.propose("a", "x").settle();
@@ -92,7 +92,7 @@ describe("RaftCore, a leader that cannot do its work", () => {
     assert.deepEqual(cluster.leaders, ["a"]);
   });
 
-  it("hands over when its own loop stood still, if somebody answers", () => {
+  it("transfers leadership after an event-loop stall if a peer is responsive", () => {
     const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
     cluster.step("a", { kind: "stalled", what: "loop" });
     cluster.settle();
@@ -100,7 +100,7 @@ describe("RaftCore, a leader that cannot do its work", () => {
     assert.equal(cluster.leaders.length, 1);
   });
 
-  it("resigning asks the furthest to stand, and does nothing ever after", () => {
+  it("hands off leadership and halts on resign", () => {
     const cluster = Cluster.of(3).elect("a").run(heartbeatTicks);
     cluster.step("a", { kind: "resign" });
     cluster.settle();

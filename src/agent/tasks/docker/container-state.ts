@@ -1,0 +1,85 @@
+import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
+import type { PortConfig } from "../../../model/index.ts";
+import { LABEL_SANDBOX, LABEL_TASK_ID } from "../labels.ts";
+import type { TaskRuntimeInfo } from "../interfaces.ts";
+
+/** The fields of `GET /containers/ID/json` that are relevant to a task. */
+export interface ContainerState {
+  readonly id: string;
+  readonly started: boolean;
+  readonly running: boolean;
+  /** `none` if the container has no health check. */
+  readonly health: "none" | "starting" | "healthy" | "unhealthy";
+  readonly outOfMemory: boolean;
+  /** The engine's error message for a failed start. */
+  readonly error: string;
+  /** ID of the container whose network namespace this one shares, if any. */
+  readonly sandbox: string | undefined;
+  readonly facts: TaskRuntimeInfo;
+}
+
+/** Go's zero time, used for events that have not happened. */
+const ZERO_TIME = "0001-01-01T00:00:00Z";
+
+export function parseContainerState(container: JsonObject): ContainerState {
+  const state = getObjectField(container, "State");
+  const running = state["Running"] === true;
+  const health = String(getObjectField(state, "Health")["Status"] ?? "none");
+  const network = getObjectField(container, "NetworkSettings");
+  return {
+    id: String(container["Id"] ?? ""),
+    started: state["StartedAt"] !== undefined && state["StartedAt"] !== ZERO_TIME,
+    running,
+    health: health === "starting" || health === "healthy" || health === "unhealthy" ? health : "none",
+    outOfMemory: state["OOMKilled"] === true,
+    error: String(state["Error"] ?? ""),
+    sandbox: getSandboxId(container),
+    facts: {
+      containerId: String(container["Id"] ?? ""),
+      pid: Number(state["Pid"] ?? 0),
+      exitCode: running ? 0 : Number(state["ExitCode"] ?? 0),
+      ports: parsePortBindings(getObjectField(network, "Ports")),
+      address: getContainerAddress(network),
+      hasHealthCheck: health !== "none",
+    },
+  };
+}
+
+/**
+ * Returns the ID of the container whose network namespace this one shares. Also works on list
+ * entries.
+ */
+export function getSandboxId(container: JsonObject): string | undefined {
+  return /^container:(.+)$/.exec(String(getObjectField(container, "HostConfig")["NetworkMode"]))?.[1];
+}
+
+export function isSandbox(container: JsonObject): boolean {
+  const labels = getObjectField(container, "Labels");
+  return LABEL_SANDBOX in labels && !(LABEL_TASK_ID in labels);
+}
+
+/** Returns the container's address on the default bridge, or else on its first network. */
+function getContainerAddress(network: JsonObject): string {
+  const all = [network, ...Object.values(getObjectField(network, "Networks")).filter(isJsonObject)];
+  return all.map((one) => String(one["IPAddress"] ?? "")).find((address) => address !== "") ?? "";
+}
+
+/** Parses the port bindings. A port bound for both IPv4 and IPv6 appears twice. */
+function parsePortBindings(ports: JsonObject): readonly PortConfig[] {
+  return Object.entries(ports).flatMap(([name, bound]) => {
+    const [target, protocol = "tcp"] = name.split("/");
+    if (!isJsonArray(bound)) return [];
+    return bound.filter(isJsonObject).map((one) => ({
+      Protocol: protocol === "udp" || protocol === "sctp" ? protocol : "tcp",
+      TargetPort: Number(target),
+      PublishedPort: Number(one["HostPort"]),
+      PublishMode: "host" as const,
+    }));
+  });
+}
+
+/** Returns a field's value if it is an object, or else an empty object. */
+export function getObjectField(parent: JsonObject, name: string): JsonObject {
+  const value: JsonValue | undefined = parent[name];
+  return isJsonObject(value) ? value : {};
+}

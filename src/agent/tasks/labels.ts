@@ -1,0 +1,24 @@
+import { type TaskRow, taskName } from "../../model/index.ts";
+
+const PREFIX = "com.docker.swarm";
+export const LABEL_TASK_ID = `${PREFIX}.task.id`;
+/** Label on the engine's copy of a cluster network, holding its cluster ID. */
+export const LABEL_NETWORK = "io.kvorum.network.id";
+/** Label that marks a sandbox container. */
+export const LABEL_SANDBOX = "io.kvorum.sandbox";
+export const LABEL_NODE_ID = `${PREFIX}.node.id`;
+
+/**
+ * Returns the labels that Swarm puts on a task's container. The unique node ID also identifies the
+ * container as this node's.
+ */
+export function taskLabels(task: TaskRow): Readonly<Record<string, string>> {
+  return {
+    [`${PREFIX}.task`]: "",
+    [LABEL_TASK_ID]: task.id,
+    [`${PREFIX}.task.name`]: taskName(task),
+    [LABEL_NODE_ID]: task.nodeId,
+    [`${PREFIX}.service.id`]: task.serviceId,
+    [`${PREFIX}.service.name`]: task.serviceName,
+  };
+}

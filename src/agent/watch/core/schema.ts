@@ -1,0 +1,68 @@
+import { unreachable } from "../../../lib/util/assert.ts";
+import { isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
+
+/**
+ * Describes how to re-encode a response so that handlers see the same fields, in the same order, as
+ * with Consul's Go client. `any` passes a value through with sorted keys. `map` and `list` become
+ * `null` if absent. `first` is the first element of a list, or `null`.
+ */
+export type WatchOutputSchema =
+  | { readonly kind: "text"; readonly otherwise?: string }
+  | { readonly kind: "number" | "flag" | "any" | "bytes" }
+  | { readonly kind: "map" | "list" | "first"; readonly of: WatchOutputSchema }
+  | { readonly kind: "struct"; readonly fields: readonly Field[] };
+
+export interface Field {
+  readonly name: string;
+  readonly shape: WatchOutputSchema;
+  /** Omit the field when it is empty, like Go's `omitempty`. */
+  readonly optional: boolean;
+}
+
+/** Re-encodes a value according to a schema. */
+export function applyOutputSchema(value: JsonValue | undefined, shape: WatchOutputSchema): JsonValue {
+  switch (shape.kind) {
+    case "text":
+      return typeof value === "string" ? value : (shape.otherwise ?? "");
+    case "bytes":
+      return typeof value === "string" && value !== "" ? value : null;
+    case "number":
+      return typeof value === "number" || typeof value === "bigint" ? value : 0;
+    case "flag":
+      return value === true;
+    case "any":
+      return sortKeys(value ?? null);
+    case "list":
+      return isJsonArray(value) ? value.map((each) => applyOutputSchema(each, shape.of)) : null;
+    case "first":
+      return isJsonArray(value) && value[0] !== undefined ? applyOutputSchema(value[0], shape.of) : null;
+    case "map": {
+      if (!isJsonObject(value)) return null;
+      return Object.fromEntries(sortedEntries(value).map(([key, each]) => [key, applyOutputSchema(each, shape.of)]));
+    }
+    case "struct": {
+      const from = isJsonObject(value) ? value : {};
+      const fields = shape.fields.map(({ name, shape: inner, optional }) => [name, from[name], inner, optional] as const);
+      return Object.fromEntries(fields.filter(([, raw, , optional]) => !optional || !isEmpty(raw)).map(([name, raw, inner]) => [name, applyOutputSchema(raw, inner)]));
+    }
+    default:
+      return unreachable(shape);
+  }
+}
+
+function isEmpty(value: JsonValue | undefined): boolean {
+  if (isJsonArray(value)) return value.length === 0;
+  if (isJsonObject(value)) return Object.keys(value).length === 0;
+  return value === undefined || value === null || value === "" || value === 0 || value === false;
+}
+
+function sortKeys(value: JsonValue): JsonValue {
+  if (isJsonArray(value)) return value.map(sortKeys);
+  return isJsonObject(value) ? Object.fromEntries(sortedEntries(value).map(([key, each]) => [key, sortKeys(each)])) : value;
+}
+
+function sortedEntries(value: { readonly [name: string]: JsonValue | undefined }): readonly (readonly [string, JsonValue])[] {
+  return Object.entries(value)
+    .map(([key, each]) => [key, each ?? null] as const)
+    .sort(([a], [b]) => (a < b ? -1 : 1));
+}

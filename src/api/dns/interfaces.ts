@@ -1,0 +1,52 @@
+import type { Backend, MethodName, Read, ReadMeta, RequestOf, ResponseOf } from "../../model/index.ts";
+
+/** The read methods used by the DNS server. */
+export type LocalMethod = Extract<MethodName, "Catalog.Nodes" | "Catalog.NodeServices" | "Health.ServiceNodes" | "Internal.Services">;
+
+/** The result of reading local state. */
+export interface LocalRead<M extends LocalMethod> {
+  readonly value: ResponseOf<M> extends Read<infer V> ? V : never;
+  readonly meta: ReadMeta;
+  /** Calls `changed` once when the result changes. Must be called in the same tick as the read. */
+  watch(changed: () => void): Disposable;
+}
+
+/**
+ * Synchronous, possibly stale access to the state of the server in this process. Implemented by
+ * `node`.
+ */
+export interface LocalReads {
+  read<M extends LocalMethod>(method: M, request: RequestOf<M>): LocalRead<M>;
+  /** Returns this server's current leader contact status. */
+  contact(): Omit<ReadMeta, "index">;
+  /**
+   * Executes a prepared query locally. Returns `undefined` if it needs an RPC. Throws `not-found`.
+   */
+  execute(request: RequestOf<"Query.Execute">): LocalExecution | undefined;
+  /** Whether ACLs filter the results. Defaults to false. */
+  readonly isGuarded?: boolean;
+}
+
+/** The result of executing a prepared query against local state. */
+export interface LocalExecution {
+  readonly execution: ResponseOf<"Query.Execute">;
+  /**
+   * True if the instances are unordered and the caller must shuffle them. Otherwise they are
+   * specific to this client and cannot be watched.
+   */
+  readonly byChance: boolean;
+  watch(changed: () => void): Disposable;
+}
+
+/** RPC backend, used when local state is unavailable, too stale or for another datacenter. */
+export type DnsRpcBackend = Pick<Backend, "call">;
+
+/** The agent cache. Implemented by `node`. */
+export interface DnsAgentCache {
+  get<M extends "Health.ServiceNodes" | "Query.Execute">(
+    method: M,
+    request: RequestOf<M>,
+    options: { readonly maxAgeMs: number | undefined; readonly staleIfErrorMs: number; readonly mustRevalidate: boolean },
+    onCancel: (cancel: () => void) => void,
+  ): Promise<{ readonly answer: ResponseOf<M> }>;
+}

@@ -1,0 +1,70 @@
+import type { MonotonicMs } from "../../lib/platform/index.ts";
+import { RepeatDetector } from "./repeat-detector.ts";
+import { MAX_CACHED_LOOKUPS, SHORT_CACHE_TTL_MS } from "./limits.ts";
+import type { LookupResult } from "./lookups.ts";
+
+/** A cached lookup of local state. */
+export interface CachedLookup {
+  readonly found: LookupResult;
+  /** Calls `changed` once, when the data changes or the entry is evicted. */
+  watch(changed: () => void): Disposable;
+}
+
+interface Entry extends CachedLookup {
+  readonly createdAt: MonotonicMs;
+  evict(): void;
+}
+
+/**
+ * Caches lookup results until the data changes, and for at most one second so that staleness is
+ * rechecked.
+ */
+export class LookupCache {
+  readonly #entries = new Map<string, Entry>();
+  readonly #repeats = new RepeatDetector();
+
+  get(key: string, now: MonotonicMs): CachedLookup | undefined {
+    const entry = this.#entries.get(key);
+    if (entry === undefined || now - entry.createdAt < SHORT_CACHE_TTL_MS) return entry;
+    entry.evict();
+    return undefined;
+  }
+
+  /**
+   * Caches a result read in this tick if the key is a repeat and there is space, arming `watch`
+   * immediately. Returns a function that subscribes to changes.
+   */
+  put(key: string, found: LookupResult, now: MonotonicMs, watch: CachedLookup["watch"]): CachedLookup["watch"] {
+    if (!this.#repeats.isRepeat(key, now, SHORT_CACHE_TTL_MS) || !this.#makeSpace(now)) return watch;
+    const listeners = new Set<() => void>();
+    const entry: Entry = {
+      found,
+      createdAt: now,
+      watch: (changed) => {
+        listeners.add(changed);
+        return { [Symbol.dispose]: () => void listeners.delete(changed) };
+      },
+      evict: () => {
+        if (this.#entries.get(key) === entry) this.#entries.delete(key);
+        armed[Symbol.dispose]();
+        for (const changed of [...listeners]) changed();
+      },
+    };
+    const armed = watch(() => entry.evict());
+    this.#entries.set(key, entry);
+    return entry.watch;
+  }
+
+  #makeSpace(now: MonotonicMs): boolean {
+    // Expired results can be large, so they are released before the cache is full.
+    for (const oldest of this.#entries.values()) {
+      if (now - oldest.createdAt < SHORT_CACHE_TTL_MS) break;
+      oldest.evict();
+    }
+    return this.#entries.size < MAX_CACHED_LOOKUPS;
+  }
+
+  clear(): void {
+    for (const entry of [...this.#entries.values()]) entry.evict();
+  }
+}

@@ -1,0 +1,293 @@
+import type { Clock, Logger } from "../../lib/platform/index.ts";
+import { passBugs, unreachable } from "../../lib/util/assert.ts";
+import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import type { CheckedInstance, ReadOptions, RequestOf, ResponseOf } from "../../model/index.ts";
+import type { AnswerSources } from "./answer-sources.ts";
+import { LookupCache } from "./lookup-cache.ts";
+import { SHORT_CACHE_TTL_MS, STALE_THRESHOLD_MS } from "./limits.ts";
+import type { Lookup, LookupResult } from "./lookups.ts";
+import type { DnsMetrics } from "./metrics.ts";
+import type { DnsRpcBackend, DnsAgentCache, LocalExecution, LocalMethod, LocalRead, LocalReads } from "./interfaces.ts";
+import type { Recursors } from "./recursors.ts";
+import { type ReverseIndex, buildReverseIndex } from "./reverse-index.ts";
+import type { DnsIdentity, DnsSettings } from "./settings.ts";
+
+export interface LookupResolverOptions {
+  readonly identity: DnsIdentity;
+  /** `undefined` on a client agent. */
+  readonly local: LocalReads | undefined;
+  readonly backend: DnsRpcBackend;
+  readonly cache: DnsAgentCache | undefined;
+  readonly recursors: Recursors;
+  readonly metrics: DnsMetrics;
+  readonly logger: Logger;
+  readonly clock: Clock;
+}
+
+/** Reverse index of all addresses in the local state, cached until one changes. */
+interface CachedReverseIndex {
+  readonly index: ReverseIndex;
+  readonly createdAt: number;
+  readonly listeners: Set<() => void>;
+  readonly forget: () => void;
+}
+
+const FAILED: LookupResult = { kind: "failed" };
+
+/** Executes DNS lookups: synchronously from local state when allowed, otherwise by RPC. */
+export class LookupResolver {
+  readonly #options: LookupResolverOptions;
+  readonly #lookups = new LookupCache();
+  #reverse: CachedReverseIndex | undefined;
+
+  constructor(options: LookupResolverOptions) {
+    this.#options = options;
+  }
+
+  /** Whether ACLs filter the results. Permissions can change without any change to the data. */
+  get isGuarded(): boolean {
+    return this.#options.local?.isGuarded === true;
+  }
+
+  /** Returns whether the local state is recent enough to serve without counting as stale. */
+  isFresh({ maxStaleMs }: DnsSettings): boolean {
+    const { local } = this.#options;
+    return local === undefined || local.contact().lastContactMs <= Math.min(maxStaleMs, STALE_THRESHOLD_MS);
+  }
+
+  clearCache(): void {
+    this.#lookups.clear();
+    this.#reverse?.forget();
+  }
+
+  find(lookup: Lookup, settings: DnsSettings, sources: AnswerSources): LookupResult | Promise<LookupResult> {
+    return this.#findLocal(lookup, settings, sources) ?? this.#findRemote(lookup, settings, sources);
+  }
+
+  /**
+   * Looks up local state. Returns `undefined` if it is unavailable, too stale or for another
+   * datacenter.
+   */
+  #findLocal(lookup: Lookup, settings: DnsSettings, sources: AnswerSources): LookupResult | undefined {
+    const { local, identity: place, clock } = this.#options;
+    if (local === undefined || !settings.allowStale || settings.useCache || lookup.kind === "elsewhere") return undefined;
+    if (lookup.kind === "reverse") return this.#findLocalReverse(lookup.name, local, settings, sources);
+    if (lookup.datacenter !== place.datacenter) return undefined;
+    const key = getCacheKey(lookup);
+    const now = clock.now();
+    const cached = this.#lookups.get(key, now);
+    if (cached !== undefined) {
+      sources.reads(cached.watch);
+      return cached.found;
+    }
+    if (lookup.kind === "query") return this.#executeLocalQuery(lookup, local, settings, sources);
+    const options = buildReadOptions(lookup.datacenter, settings);
+    const read =
+      lookup.kind === "node"
+        ? this.#local(local, "Catalog.NodeServices", { node: lookup.node, options }, settings)
+        : this.#local(local, "Health.ServiceNodes", instancesRequest(lookup, settings), settings);
+    if (read === undefined) return undefined;
+    const found = toLookupResult(lookup, read.value);
+    sources.reads(this.#lookups.put(key, found, now, read.watch));
+    return found;
+  }
+
+  #executeLocalQuery(lookup: Extract<Lookup, { kind: "query" }>, local: LocalReads, settings: DnsSettings, sources: AnswerSources): LookupResult | undefined {
+    let run: LocalExecution | undefined;
+    try {
+      run = local.execute(queryRequest(lookup, this.#options.identity, settings));
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      sources.markUncacheable();
+      return error.code === "not-found" ? { kind: "query", found: undefined, byChance: false } : FAILED;
+    }
+    if (run === undefined || run.execution.meta.lastContactMs > settings.maxStaleMs) return undefined;
+    this.#countIfStale(run.execution.meta.lastContactMs);
+    const { byChance } = run;
+    const found: LookupResult = { kind: "query", found: run.execution.found, byChance };
+    if (byChance) sources.reads(this.#lookups.put(getCacheKey(lookup), found, this.#options.clock.now(), run.watch));
+    else sources.markUncacheable();
+    return found;
+  }
+
+  #local<M extends LocalMethod>(local: LocalReads, method: M, request: RequestOf<M>, { maxStaleMs }: DnsSettings): LocalRead<M> | undefined {
+    const read = local.read(method, request);
+    if (read.meta.lastContactMs > maxStaleMs) return undefined;
+    this.#countIfStale(read.meta.lastContactMs);
+    return read;
+  }
+
+  /** Resolves a reverse lookup from an index that is rebuilt after a node or service changes. */
+  #findLocalReverse(name: string, local: LocalReads, settings: DnsSettings, sources: AnswerSources): LookupResult | undefined {
+    const { lastContactMs } = local.contact();
+    if (lastContactMs > settings.maxStaleMs) return undefined;
+    this.#countIfStale(lastContactMs);
+    // No watch fires when permissions change.
+    if (this.isGuarded && this.#reverse !== undefined && this.#options.clock.now() - this.#reverse.createdAt > SHORT_CACHE_TTL_MS) this.#reverse.forget();
+    const { index, listeners } = this.#reverse ?? this.#buildReverseIndex(local, settings);
+    sources.reads((changed) => {
+      listeners.add(changed);
+      return { [Symbol.dispose]: () => void listeners.delete(changed) };
+    });
+    return { kind: "reverse", target: index.get(name) };
+  }
+
+  #buildReverseIndex(local: LocalReads, settings: DnsSettings): CachedReverseIndex {
+    const options = buildReadOptions(this.#options.identity.datacenter, settings);
+    const nodes = local.read("Catalog.Nodes", { nodeMeta: {}, near: "", options });
+    const services = local.read("Internal.Services", { options });
+    const listeners = new Set<() => void>();
+    const forget = (): void => {
+      this.#reverse = undefined;
+      for (const one of armed) one[Symbol.dispose]();
+      for (const changed of [...listeners]) changed();
+    };
+    const armed = [nodes.watch(forget), services.watch(forget)];
+    this.#reverse = { index: buildReverseIndex(nodes.value, services.value, this.#options.identity), createdAt: this.#options.clock.now(), listeners, forget };
+    return this.#reverse;
+  }
+
+  async #findRemote(lookup: Lookup, settings: DnsSettings, sources: AnswerSources): Promise<LookupResult> {
+    sources.markUncacheable();
+    try {
+      return await this.#fetch(lookup, settings);
+    } catch (error) {
+      passBugs(error);
+      if (error instanceof KvorumError && error.code === "unknown-datacenter") return emptyResult(lookup);
+      this.#options.logger.warn("Lookup failed", { kind: lookup.kind, error: messageOf(error) });
+      return FAILED;
+    }
+  }
+
+  async #fetch(lookup: Lookup, settings: DnsSettings): Promise<LookupResult> {
+    const { backend, recursors } = this.#options;
+    switch (lookup.kind) {
+      case "elsewhere":
+        return { kind: "elsewhere", records: await recursors.resolveAddresses(lookup.name, settings) };
+      case "query":
+        return this.#query(lookup, settings);
+      case "node": {
+        const { value } = this.#trackStaleness(await backend.call("Catalog.NodeServices", { node: lookup.node, options: buildReadOptions(lookup.datacenter, settings) }));
+        return { kind: "node", node: value?.node };
+      }
+      case "instances":
+        return { kind: "instances", instances: await this.#instances(lookup, settings) };
+      case "reverse":
+        return this.#findAddressOwner(lookup.name, settings);
+      default:
+        return unreachable(lookup);
+    }
+  }
+
+  async #findAddressOwner(name: string, settings: DnsSettings): Promise<LookupResult> {
+    const { identity: place, backend } = this.#options;
+    const options = buildReadOptions(place.datacenter, settings);
+    const nodes = this.#trackStaleness(await backend.call("Catalog.Nodes", { nodeMeta: {}, near: "", options })).value;
+    const target = buildReverseIndex(nodes, [], place).get(name);
+    if (target !== undefined) return { kind: "reverse", target };
+    const instances = this.#trackStaleness(await backend.call("Internal.Services", { options })).value;
+    return { kind: "reverse", target: buildReverseIndex([], instances, place).get(name) };
+  }
+
+  async #instances(lookup: Extract<Lookup, { kind: "instances" }>, settings: DnsSettings): Promise<readonly CheckedInstance[]> {
+    const { backend, cache } = this.#options;
+    const request = instancesRequest(lookup, settings);
+    if (!settings.useCache || cache === undefined) return this.#trackStaleness(await backend.call("Health.ServiceNodes", request)).value;
+    return (await cache.get("Health.ServiceNodes", request, buildCacheOptions(settings), () => {})).answer.value;
+  }
+
+  async #query(lookup: Extract<Lookup, { kind: "query" }>, settings: DnsSettings): Promise<LookupResult> {
+    const { backend, cache, identity: place } = this.#options;
+    const request = queryRequest(lookup, place, settings);
+    try {
+      const answer =
+        settings.useCache && cache !== undefined
+          ? (await cache.get("Query.Execute", request, buildCacheOptions(settings), () => {})).answer
+          : await backend.call("Query.Execute", request);
+      this.#countIfStale(answer.meta.lastContactMs);
+      return { kind: "query", found: answer.found, byChance: false };
+    } catch (error) {
+      if (error instanceof KvorumError && error.code === "not-found") return { kind: "query", found: undefined, byChance: false };
+      throw error;
+    }
+  }
+
+  #trackStaleness<R extends ResponseOf<LocalMethod>>(read: R): R {
+    this.#countIfStale(read.meta.lastContactMs);
+    return read;
+  }
+
+  #countIfStale(lastContactMs: number): void {
+    if (lastContactMs > STALE_THRESHOLD_MS) this.#options.metrics.staleQueries.add(1);
+  }
+}
+
+/** Returns the empty result for a lookup in an unknown datacenter. */
+function emptyResult(lookup: Lookup): LookupResult {
+  switch (lookup.kind) {
+    case "node":
+      return { kind: "node", node: undefined };
+    case "query":
+      return { kind: "query", found: undefined, byChance: false };
+    case "instances":
+      return { kind: "instances", instances: [] };
+    case "reverse":
+      return { kind: "reverse", target: undefined };
+    case "elsewhere":
+      return { kind: "elsewhere", records: [] };
+    default:
+      return unreachable(lookup);
+  }
+}
+
+/** Wraps a read result according to the kind of lookup. */
+function toLookupResult(lookup: Extract<Lookup, { kind: "node" | "instances" }>, value: NodeRead | readonly CheckedInstance[]): LookupResult {
+  if (lookup.kind === "node") return { kind: "node", node: (value as NodeRead)?.node };
+  return { kind: "instances", instances: value as readonly CheckedInstance[] };
+}
+
+type NodeRead = ResponseOf<"Catalog.NodeServices">["value"];
+
+/**
+ * Returns the cache key of a lookup. The separator is safe because names cannot contain an
+ * unescaped newline.
+ */
+function getCacheKey(lookup: Extract<Lookup, { kind: "node" | "instances" | "query" }>): string {
+  switch (lookup.kind) {
+    case "node":
+      return `node\n${lookup.node}`;
+    case "query":
+      return `query\n${lookup.query}`;
+    case "instances":
+      return `${lookup.connect ? "connect" : "service"}\n${lookup.service}\n${lookup.tag}`;
+    default:
+      return unreachable(lookup);
+  }
+}
+
+function queryRequest({ query, datacenter, clientIp }: Extract<Lookup, { kind: "query" }>, place: DnsIdentity, settings: DnsSettings): RequestOf<"Query.Execute"> {
+  return {
+    idOrName: query,
+    connect: false,
+    limit: 0,
+    source: { near: "", ip: clientIp, agent: place.nodeName, datacenter: place.datacenter },
+    options: buildReadOptions(datacenter, settings),
+  };
+}
+
+function buildReadOptions(datacenter: string, { allowStale, maxStaleMs }: DnsSettings): ReadOptions {
+  return { datacenter, token: "", consistency: allowStale ? "stale" : "default", maxStaleMs, minIndex: 0, maxWaitMs: 0, filter: "" };
+}
+
+function instancesRequest(lookup: Extract<Lookup, { kind: "instances" }>, settings: DnsSettings): RequestOf<"Health.ServiceNodes"> {
+  const { service, tag, connect, datacenter } = lookup;
+  return { service, connect, tags: tag === "" ? [] : [tag], nodeMeta: {}, near: "", options: buildReadOptions(datacenter, settings) };
+}
+
+function buildCacheOptions({ cacheMaxAgeMs }: DnsSettings): {
+  readonly maxAgeMs: number | undefined;
+  readonly staleIfErrorMs: number;
+  readonly mustRevalidate: boolean;
+} {
+  return { maxAgeMs: cacheMaxAgeMs === 0 ? undefined : cacheMaxAgeMs, staleIfErrorMs: 0, mustRevalidate: false };
+}

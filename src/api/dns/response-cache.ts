@@ -1,0 +1,115 @@
+import type { MonotonicMs } from "../../lib/platform/index.ts";
+import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
+import type { AnswerSources } from "./answer-sources.ts";
+import { RepeatDetector } from "./repeat-detector.ts";
+import type { EncodedReply } from "./encode.ts";
+import { MAX_RESPONSE_CACHE_BYTES, SHORT_CACHE_TTL_MS, MAX_VARIANT_USES, CACHED_VARIANTS, MAX_CACHED_RESPONSES } from "./limits.ts";
+
+export interface CachedDnsResponse extends EncodedReply {
+  /** Whether the query was a reverse lookup. */
+  readonly reverse: boolean;
+}
+
+interface Variant extends CachedDnsResponse {
+  uses: number;
+}
+
+interface Entry {
+  readonly createdAt: MonotonicMs;
+  readonly lastsMs: number;
+  /**
+   * Shuffled variants of the response. One is picked at random, and each is served a limited number
+   * of times.
+   */
+  readonly variants: (Variant | undefined)[];
+  bytes: number;
+  armed: Disposable | undefined;
+}
+
+/** Estimated overhead per message for its key, entry and watches. */
+const ENTRY_BYTES = 512;
+
+/**
+ * Cache of encoded responses. A response is cached on the second identical query within its
+ * lifetime, and evicted when its source data changes or it expires.
+ *
+ * A full cache admits nothing until its oldest entry is one second old. This prevents thrashing
+ * when the working set exceeds the capacity.
+ */
+export class ResponseCache {
+  readonly #entries = new Map<string, Entry>();
+  readonly #repeats = new RepeatDetector();
+  #bytes = 0;
+
+  get size(): number {
+    return this.#entries.size;
+  }
+
+  /**
+   * Returns a cached response with an arbitrary message ID, or `undefined` on a miss or when a
+   * reshuffle is due. `random` is a non-negative integer that selects the variant.
+   */
+  get(key: string, now: MonotonicMs, chance: number): CachedDnsResponse | undefined {
+    const entry = this.#entries.get(key);
+    if (entry === undefined) return undefined;
+    if (now - entry.createdAt >= entry.lastsMs) {
+      this.#evict(key, entry);
+      return undefined;
+    }
+    const order = entry.variants[chance % entry.variants.length];
+    if (order === undefined || order.uses === 0) return undefined;
+    order.uses -= 1;
+    return order;
+  }
+
+  /**
+   * Caches a response for up to `lastsMs`. `chance` must be the random value passed to `get`.
+   * `varies` means that the record order is random.
+   */
+  put(
+    key: string,
+    answer: CachedDnsResponse,
+    options: { readonly sources: AnswerSources; readonly varies: boolean; readonly now: MonotonicMs; readonly chance: number; readonly lastsMs: number },
+  ): void {
+    const { message } = answer;
+    const { varies, now, chance } = options;
+    const known = this.#entries.get(key);
+    if (known === undefined && !this.#repeats.isRepeat(key, now, options.lastsMs)) return;
+    if (!this.#makeSpace(message.length + ENTRY_BYTES + key.length, now)) return;
+    const entry = known ?? this.#createEntry(key, options);
+    const at = chance % entry.variants.length;
+    const before = entry.variants[at]?.message.length ?? 0;
+    entry.variants[at] = { ...STABLE_SHAPE, ...answer, uses: varies ? MAX_VARIANT_USES : Number.POSITIVE_INFINITY };
+    entry.bytes += message.length - before;
+    this.#bytes += message.length - before;
+  }
+
+  clear(): void {
+    for (const [key, entry] of this.#entries) this.#evict(key, entry);
+  }
+
+  #makeSpace(bytes: number, now: MonotonicMs): boolean {
+    for (const [oldest, entry] of this.#entries) {
+      if (this.#bytes + bytes <= MAX_RESPONSE_CACHE_BYTES && this.#entries.size < MAX_CACHED_RESPONSES) return true;
+      if (now - entry.createdAt < SHORT_CACHE_TTL_MS) return false;
+      this.#evict(oldest, entry);
+    }
+    return true;
+  }
+
+  #createEntry(key: string, { sources, varies, now, lastsMs }: Omit<Parameters<ResponseCache["put"]>[2], "chance">): Entry {
+    const bytes = key.length + ENTRY_BYTES;
+    const entry: Entry = { createdAt: now, lastsMs, variants: Array.from({ length: varies ? CACHED_VARIANTS : 1 }), bytes, armed: undefined };
+    entry.armed = sources.arm(() => this.#evict(key, entry));
+    this.#entries.set(key, entry);
+    this.#bytes += bytes;
+    return entry;
+  }
+
+  #evict(key: string, entry: Entry): void {
+    entry.armed?.[Symbol.dispose]();
+    if (this.#entries.get(key) !== entry) return;
+    this.#entries.delete(key);
+    this.#bytes -= entry.bytes;
+  }
+}

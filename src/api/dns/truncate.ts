@@ -1,0 +1,133 @@
+import type { AnswerContext } from "./answer-steps.ts";
+import { TYPE } from "./codes.ts";
+import { replySize, replySizeBound } from "./encode.ts";
+import { SPARE_BYTES, TCP_MAX_BYTES, UDP_ANSWERS_MAX, UDP_DEFAULT_BYTES, UDP_MAX_BYTES } from "./limits.ts";
+import type { Question } from "./question.ts";
+import type { DnsRecord } from "./records.ts";
+import { ednsBytes, type Reply } from "./reply.ts";
+
+/**
+ * Truncates a reply to the transport's size limit and, over UDP without EDNS, to `udp_answer_limit`
+ * records. The records are already shuffled, so the remainder is a fair sample. Retains the
+ * additional records of the remaining answers. Sets the TC bit if `enable_truncate` is on (RFC 2181
+ * §9).
+ */
+export function truncateReply(reply: Reply, question: Question, context: Pick<AnswerContext, "settings" | "transport">): void {
+  const { settings, transport } = context;
+  const before = reply.answers.length;
+  const byName = additionalsByName(reply.additionals);
+  const keep = (count: number): void => {
+    reply.answers = reply.answers.slice(0, count);
+    if (byName !== undefined) reply.additionals = selectAdditionals(reply.answers, byName);
+  };
+  let compress = !settings.disableCompression;
+  const limit = getSizeLimit(question, transport);
+  if (transport === "udp") {
+    const most = Math.min(UDP_ANSWERS_MAX, settings.udpAnswerLimit);
+    if (limit.offered === UDP_DEFAULT_BYTES && before > most) {
+      keep(Math.max(0, most));
+      // As in Consul, measure uncompressed so that the response still fits if a forwarder expands
+      // the names.
+      compress = false;
+    }
+  }
+  const least = transport === "udp" ? 1 : 0;
+  const length = reply.answers.length > least && replySizeBound(reply) > limit.bytes ? replySize(reply, compress) : 0;
+  if (length > limit.bytes) {
+    reply.authorities = [];
+    const all = reply.answers;
+    const sizeOf = (count: number): number => {
+      reply.answers = all;
+      keep(count);
+      return replySize(reply, compress);
+    };
+    // As in Consul, a slightly oversized response always loses an answer, while a much larger one
+    // may lose only its other sections.
+    const most = length - limit.offered > LARGE_OVERFLOW_BYTES ? all.length + 1 : all.length;
+    const fitting = findMaxFittingCount({ most, least, room: limit.bytes, sizeOf });
+    reply.answers = all;
+    keep(fitting);
+  }
+  if (reply.answers.length < before && settings.enableTruncate) reply.truncated = true;
+}
+
+/**
+ * Returns the client's advertised buffer size and the bytes available before the EDNS record is
+ * added.
+ */
+function getSizeLimit(question: Question, transport: "udp" | "tcp"): { readonly offered: number; readonly bytes: number } {
+  const spare = Math.max(SPARE_BYTES, ednsBytes(question));
+  if (transport === "tcp") return { offered: TCP_MAX_BYTES, bytes: TCP_MAX_BYTES - Math.max(12, spare) };
+  const offered = Math.min(UDP_MAX_BYTES, Math.max(UDP_DEFAULT_BYTES, question.edns?.size ?? 0));
+  return { offered, bytes: offered - spare };
+}
+
+/**
+ * Returns an upper bound on the records worth building for this query: as many as could fit, plus
+ * one to detect truncation.
+ */
+export function maxUsefulRecords(question: Question, transport: "udp" | "tcp"): number {
+  return Math.ceil(getSizeLimit(question, transport).bytes / MIN_RECORD_BYTES) + 1;
+}
+
+interface FitSearch {
+  readonly least: number;
+  readonly most: number;
+  readonly room: number;
+  readonly sizeOf: (count: number) => number;
+}
+
+/**
+ * Returns the largest record count in [least, most) that fits, or `least` if none does. Size grows
+ * monotonically and records are similar in length, so interpolation search needs three or four
+ * steps where binary search needs a dozen.
+ */
+function findMaxFittingCount({ least, most, room: limit, sizeOf }: FitSearch): number {
+  const sample = Math.min(most - 1, SAMPLE_RECORDS);
+  const each = Math.max(1, sizeOf(sample) / sample);
+  let [low, high] = [least, most];
+  let guess = Math.floor(limit / each);
+  while (high - low > 1) {
+    const count = Math.min(high - 1, Math.max(low + 1, guess));
+    const size = sizeOf(count);
+    if (size <= limit) low = count;
+    else high = count;
+    // sizes above the TCP limit are not exact
+    const over = size > TCP_MAX_BYTES ? (high - low) * each * 0.5 : size - limit;
+    guess = size <= limit ? count + Math.max(1, Math.floor((limit - size) / each)) : count - Math.max(1, Math.ceil(over / each));
+  }
+  return low;
+}
+
+/** Matches Consul. */
+const LARGE_OVERFLOW_BYTES = 100;
+/** Size of an A record with a compressed name. */
+const MIN_RECORD_BYTES = 16;
+/** Number of records sampled to estimate the average record size. */
+const SAMPLE_RECORDS = 16;
+
+/** Indexes the first record of each name by lowercase name. */
+function additionalsByName(additionals: readonly DnsRecord[]): ReadonlyMap<string, DnsRecord> | undefined {
+  if (additionals.length === 0) return undefined;
+  const index = new Map<string, DnsRecord>();
+  for (const record of additionals) {
+    const name = record.name.toLowerCase();
+    if (!index.has(name)) index.set(name, record);
+  }
+  return index;
+}
+
+/** Returns the additional records for the SRV targets in `answers`, without duplicates. */
+function selectAdditionals(answers: readonly DnsRecord[], byName: ReadonlyMap<string, DnsRecord>): readonly DnsRecord[] {
+  const taken = new Map<string, DnsRecord>();
+  for (const { type, data } of answers) {
+    let next = type === TYPE.SRV && data.kind === "srv" ? data.target.toLowerCase() : undefined;
+    while (next !== undefined && !taken.has(next)) {
+      const record = byName.get(next);
+      if (record === undefined) break;
+      taken.set(next, record);
+      next = record.type === TYPE.CNAME && record.data.kind === "name" ? record.data.target.toLowerCase() : undefined;
+    }
+  }
+  return [...taken.values()];
+}

@@ -1,0 +1,33 @@
+import type { Candidate, Gossip } from "../types.ts";
+
+type Pool = Pick<Gossip, "member" | "members">;
+
+/** The index is pruned when it has doubled, but not below this size. */
+const MIN_PRUNE_SIZE = 1_024;
+
+/** Remembers which member uses each node ID, so that a clone is detected without a scan. */
+export class NodeIdIndex {
+  readonly #names = new Map<string, string>();
+  #pruneAt = MIN_PRUNE_SIZE;
+
+  /** Records the candidate's ID, or returns the reason why it cannot join with that ID. */
+  claim({ name, ip, port, tags, gone }: Candidate, pool: Pool | undefined): string | undefined {
+    const id = tags.get("id")?.toLowerCase() ?? "";
+    const holderName = this.#names.get(id);
+    if (gone || id === "" || pool === undefined || holderName === name) return undefined;
+    const holder = holderName === undefined ? undefined : pool.member(holderName);
+    const isInUse = holder?.status === "alive" && holder.tags.get("id")?.toLowerCase() === id;
+    // Allow the same address, which indicates an agent restarted under a new name.
+    if (isInUse && (holder.ip !== ip || holder.port !== port)) {
+      return `its node id "${id}" is in use by the running member "${holder.name}"; a cloned machine needs an empty data directory`;
+    }
+    if (this.#names.size >= this.#pruneAt) this.#prune(pool);
+    this.#names.set(id, name);
+    return undefined;
+  }
+
+  #prune(pool: Pool): void {
+    for (const [id, name] of this.#names) if (pool.member(name) === undefined) this.#names.delete(id);
+    this.#pruneAt = Math.max(MIN_PRUNE_SIZE, 2 * this.#names.size);
+  }
+}

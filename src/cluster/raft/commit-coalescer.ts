@@ -1,0 +1,66 @@
+import type { Clock, MonotonicMs } from "../../lib/platform/index.ts";
+import type { NodeId } from "../../lib/util/ids.ts";
+import type { RaftMessage } from "./core/index.ts";
+import { COMMIT_NOTICE_DELAY_MS } from "./limits.ts";
+
+type Commit = RaftMessage & { readonly kind: "commit" };
+
+/**
+ * Delays commit-only messages during a burst of writes, and drops them if the next append carries
+ * the commit index in time. After an isolated write they are sent immediately, since a client may
+ * be waiting on a follower.
+ */
+export class CommitNoticeCoalescer {
+  readonly #clock: Clock;
+  readonly #send: (to: NodeId, message: RaftMessage) => void;
+  readonly #waiting = new Map<NodeId, { readonly message: Commit; readonly since: MonotonicMs }>();
+  #timer: Disposable | undefined;
+  /** The last append. The same object is sent to all up-to-date peers. */
+  #append: RaftMessage | undefined;
+  #appendedAt: MonotonicMs;
+  #inBurst = false;
+
+  constructor(clock: Clock, send: (to: NodeId, message: RaftMessage) => void) {
+    this.#clock = clock;
+    this.#send = send;
+    this.#appendedAt = clock.now();
+  }
+
+  /** Returns whether to send the message now. If false, it has been queued. */
+  shouldSendNow(to: NodeId, message: RaftMessage): boolean {
+    if (message.kind === "commit" && this.#inBurst) {
+      this.#waiting.set(to, { message, since: this.#clock.now() });
+      this.#timer ??= this.#clock.after(COMMIT_NOTICE_DELAY_MS, this.#flushExpired);
+      return false;
+    }
+    if (message.kind === "append" && message !== this.#append) this.#recordAppend(message);
+    if ("commit" in message && message.commit >= (this.#waiting.get(to)?.message.commit ?? 0)) this.#waiting.delete(to);
+    return true;
+  }
+
+  stop(): void {
+    this.#timer?.[Symbol.dispose]();
+  }
+
+  #recordAppend(message: RaftMessage): void {
+    const now = this.#clock.now();
+    this.#inBurst = now - this.#appendedAt < COMMIT_NOTICE_DELAY_MS;
+    this.#append = message;
+    this.#appendedAt = now;
+  }
+
+  readonly #flushExpired = (): void => {
+    this.#timer = undefined;
+    const now = this.#clock.now();
+    let next = Number.POSITIVE_INFINITY;
+    for (const [to, { message, since }] of this.#waiting) {
+      const leftMs = since + COMMIT_NOTICE_DELAY_MS - now;
+      if (leftMs > 0) next = Math.min(next, leftMs);
+      else {
+        this.#waiting.delete(to);
+        this.#send(to, message);
+      }
+    }
+    if (next < Number.POSITIVE_INFINITY) this.#timer = this.#clock.after(next, this.#flushExpired);
+  };
+}

@@ -1,0 +1,114 @@
+import type { Index, NodeId } from "../../lib/util/ids.ts";
+import type { Entry, HardState, SnapshotMeta } from "./core/types.ts";
+
+/** The Raft state loaded from disk. */
+export interface StoredRaft {
+  readonly hardState: HardState;
+  /** The latest complete snapshot. */
+  readonly snapshot: SnapshotMeta | undefined;
+  /**
+   * Contiguous entries starting no later than one past the snapshot index. May include trailing
+   * entries from before the snapshot.
+   */
+  readonly entries: readonly Entry[];
+}
+
+export interface LogWrite {
+  readonly hardState: HardState | undefined;
+  /** Remove this entry and all later ones before appending. */
+  readonly truncateFrom: Index | undefined;
+  readonly entries: readonly Entry[];
+}
+
+/**
+ * Stable storage for the log and hard state. Allows one `write` at a time. After a failed `write`,
+ * the disk state is unknown and the log must be closed or reopened.
+ */
+export interface RaftLog extends AsyncDisposable {
+  /**
+   * Loads the stored state. Rejects with `corrupt`, naming the file and a remedy, on a checksum
+   * failure other than a torn tail.
+   */
+  load(): Promise<StoredRaft>;
+  /** Writes a batch atomically and resolves once it is synced. Rejects with `disk` on failure. */
+  write(batch: LogWrite): Promise<void>;
+  /** Discards entries up to and including `upTo`. Does not need to sync. */
+  compact(upTo: Index): Promise<void>;
+}
+
+/** A snapshot being written. It is not visible until `commit` resolves. */
+export interface SnapshotSink {
+  write(chunk: Uint8Array): Promise<void>;
+  /** Syncs the snapshot, renames it into place and removes all but the latest `keep` snapshots. */
+  commit(): Promise<void>;
+  abort(): Promise<void>;
+}
+
+/** Reads a stored snapshot; checksums are verified as it is read (rejects with code `corrupt`). */
+export interface SnapshotSource {
+  readonly meta: SnapshotMeta;
+  readonly sizeBytes: number;
+  /** Reads up to `length` bytes at `offset`. Returns an empty array at the end. */
+  readAt(offset: number, length: number): Promise<Uint8Array>;
+  close(): Promise<void>;
+}
+
+export interface SnapshotStore {
+  create(meta: SnapshotMeta): Promise<SnapshotSink>;
+  /** Opens the latest complete snapshot, if any. */
+  latest(): Promise<SnapshotSource | undefined>;
+}
+
+/** The log and snapshot storage of a Raft node. Simulations substitute their own. */
+export interface RaftStorage extends AsyncDisposable {
+  readonly log: RaftLog;
+  readonly snapshots: SnapshotStore;
+}
+
+/** Carries messages between servers. Delivery is best-effort, but ordered within a connection. */
+export interface RaftTransport {
+  /**
+   * Sends a `RaftMessage` without blocking. If it cannot be sent, drops it and calls
+   * `onUnreachable`. Messages are immutable and may be sent to several servers, so the encoding can
+   * be cached.
+   *
+   * If `address` is empty (e.g. a new learner responding to its first leader), the message is sent
+   * only over a connection that `to` opened.
+   */
+  send(to: NodeId, address: string, message: unknown): void;
+  /**
+   * Registers the handlers. Call once, before sending. `onUnreachable` is called when a connection
+   * in either direction is refused or breaks, which speeds up failover. Messages are passed
+   * unvalidated.
+   */
+  receive(handler: (from: NodeId, message: unknown) => void, onUnreachable: (id: NodeId) => void): void;
+}
+
+/** The replicated state machine. The driver calls it sequentially, in log order. */
+export interface StateMachine {
+  /**
+   * Applies a command synchronously and returns the result for a local proposer. Throws only on
+   * bugs.
+   */
+  apply(index: Index, data: Uint8Array): unknown;
+  /**
+   * Called after each batch of `apply` calls and before proposals resolve, so that watches fire
+   * once per batch.
+   */
+  applied(upTo: Index): void;
+  /**
+   * Returns a point-in-time view of the state, which is serialized later while `apply` continues.
+   */
+  snapshot(): StateSnapshot;
+  /**
+   * Replaces the state from a snapshot. `read` returns successive chunks, then an empty one. Must
+   * yield to the event loop every 5 ms and leave the old state intact on failure.
+   */
+  restore(read: () => Promise<Uint8Array>, meta: SnapshotMeta): Promise<void>;
+}
+
+export interface StateSnapshot {
+  /** Yields chunks of about 64 KiB, taking at most 5 ms each. */
+  chunks(): Iterable<Uint8Array>;
+  release(): void;
+}

@@ -1,0 +1,143 @@
+import { goQuote } from "../../lib/util/go-quote.ts";
+import { LinearPattern } from "../../lib/util/linear-pattern.ts";
+import type { Match, Operator } from "./expression.ts";
+import { FilterError } from "./errors.ts";
+import { parseFilterInteger, parseFilterBoolean } from "./numbers.ts";
+
+/** Tests whether a value satisfies a comparison. */
+export type FilterPredicate<T> = (value: T) => boolean;
+
+/**
+ * Describes how a type is filtered. `compile` builds the predicate for one comparison, where `at`
+ * is the number of selector segments consumed. It throws `FilterError` if the selector, operator or
+ * value is invalid for the type.
+ */
+export interface FilterType<T> {
+  compile(match: Match, at: number): FilterPredicate<T>;
+}
+
+/**
+ * Returns the result of a comparison on a missing map key. As in Consul, both `matches` and `not
+ * matches` are true.
+ */
+function matchesMissingKey(operator: Operator): boolean {
+  return operator !== "Equal" && operator !== "In" && operator !== "Is Not Empty";
+}
+
+export const stringType: FilterType<string> = {
+  compile(match, at) {
+    checkSelectorEnd(match, at);
+    const { operator, value } = match;
+    if (operator === "Equal") return (actual) => actual === value;
+    if (operator === "Not Equal") return (actual) => actual !== value;
+    if (operator === "In") return (actual) => actual.includes(value);
+    if (operator === "Not In") return (actual) => !actual.includes(value);
+    if (operator !== "Matches" && operator !== "Not Matches") throw invalidOperatorError(match);
+    const pattern = LinearPattern.parse(value);
+    if (pattern === undefined) throw new FilterError(`Failed to compile regular expression ${goQuote(value)}: ${LinearPattern.fault(value) ?? "too large"}`);
+    return operator === "Matches" ? (actual) => pattern.test(actual) : (actual) => !pattern.test(actual);
+  },
+};
+
+export const integerType: FilterType<number> = { compile: (match, at) => compileEquality(match, at, parseFilterInteger(match.value)) };
+
+export const booleanType: FilterType<boolean> = { compile: (match, at) => compileEquality(match, at, parseFilterBoolean(match.value)) };
+
+function compileEquality<T extends number | boolean>(match: Match, at: number, expected: T | { readonly fault: string }): FilterPredicate<T> {
+  checkSelectorEnd(match, at);
+  if (match.operator !== "Equal" && match.operator !== "Not Equal") throw invalidOperatorError(match);
+  if (typeof expected === "object")
+    throw new FilterError(`Failed to coerce value ${goQuote(match.value)} for selector ${quoteSelector(match.selector)}: ${expected.fault}`);
+  return match.operator === "Equal" ? (actual) => actual === expected : (actual) => actual !== expected;
+}
+
+/** A list of strings. An unset list is treated as empty. */
+export const stringListType: FilterType<readonly string[] | undefined> = {
+  compile(match, at) {
+    checkSelectorEnd(match, at);
+    const { operator, value } = match;
+    if (operator === "In") return (actual) => actual?.includes(value) === true;
+    if (operator === "Not In") return (actual) => actual?.includes(value) !== true;
+    return compileEmptiness(match, (actual) => actual === undefined || actual.length === 0);
+  },
+};
+
+/** A map. Supports key membership and emptiness tests, and selecting a value by key. */
+export function mapOf<V>(kind: FilterType<V>): FilterType<Readonly<Record<string, V>> | undefined> {
+  return {
+    compile(match, at) {
+      const key = match.selector[at];
+      if (key !== undefined) {
+        const test = kind.compile(match, at + 1);
+        const missing = matchesMissingKey(match.operator);
+        return (actual) => {
+          const value = actual === undefined || !Object.hasOwn(actual, key) ? undefined : actual[key];
+          return value === undefined ? missing : test(value);
+        };
+      }
+      const { operator, value } = match;
+      if (operator === "In") return (actual) => actual !== undefined && Object.hasOwn(actual, value);
+      if (operator === "Not In") return (actual) => actual === undefined || !Object.hasOwn(actual, value);
+      return compileEmptiness(match, (actual) => actual === undefined || Object.keys(actual).length === 0);
+    },
+  };
+}
+
+/** A list of structs. Supports emptiness tests; a nested selector matches if any element does. */
+export function listOf<T>(kind: FilterType<T>): FilterType<readonly T[] | undefined> {
+  return {
+    compile(match, at) {
+      if (match.selector.length === at) return compileEmptiness(match, (actual) => actual === undefined || actual.length === 0);
+      const test = kind.compile(match, at);
+      return (actual) => actual?.some(test) === true;
+    },
+  };
+}
+
+/** Struct fields, keyed by selector name. */
+export type Fields<T> = Readonly<Record<string, FilterType<T>>>;
+
+export function struct<T>(fields: Fields<T>): FilterType<T> {
+  return {
+    compile(match, at) {
+      const name = match.selector[at];
+      if (name === undefined) throw invalidOperatorError(match);
+      const field = Object.hasOwn(fields, name) ? fields[name] : undefined;
+      if (field === undefined) throw invalidSelectorError(match, at);
+      return field.compile(match, at + 1);
+    },
+  };
+}
+
+/** Defines a field by its accessor and type. */
+export function field<T, V>(read: (row: T) => V, kind: FilterType<V>): FilterType<T> {
+  return {
+    compile(match, at) {
+      const test = kind.compile(match, at);
+      return (row) => test(read(row));
+    },
+  };
+}
+
+/** Throws if the selector continues past a leaf value. */
+function checkSelectorEnd(match: Match, at: number): void {
+  if (match.selector.length > at) throw invalidSelectorError(match, at);
+}
+
+function compileEmptiness<T>(match: Match, isEmpty: FilterPredicate<T>): FilterPredicate<T> {
+  if (match.operator === "Is Empty") return isEmpty;
+  if (match.operator === "Is Not Empty") return (actual) => !isEmpty(actual);
+  throw invalidOperatorError(match);
+}
+
+function invalidSelectorError({ selector }: Match, at: number): FilterError {
+  return new FilterError(`Selector ${quoteSelector(selector.slice(0, at + 1))} is not valid`);
+}
+
+function invalidOperatorError({ operator, selector }: Match): FilterError {
+  return new FilterError(`Invalid match operator "${operator}" for selector ${quoteSelector(selector)}`);
+}
+
+function quoteSelector(selector: readonly string[]): string {
+  return goQuote(selector.join("."));
+}

@@ -1,0 +1,28 @@
+import { createAuthority } from "../lib/pki/index.ts";
+import { type ClusterRow, newSwarmId } from "../model/index.ts";
+import type { OrchestratorContext } from "../server/index.ts";
+import { DEFAULT_SPEC, createDefaultNetworks } from "./control/index.ts";
+
+/** Settings that `swarm init` fixes for the lifetime of the cluster. */
+export type ClusterOptions = Partial<Pick<ClusterRow, "defaultAddressPools" | "subnetSize" | "dataPathPort" | "authority" | "joinSecrets" | "restricted">>;
+
+/**
+ * Creates the cluster row and the default networks if the cluster does not exist yet. Rejects like
+ * `context.write`.
+ */
+export async function bootstrapSwarm(context: OrchestratorContext, options: ClusterOptions): Promise<void> {
+  if (context.view().cluster !== undefined) return;
+  const { clock, random } = context.platform;
+  const cluster = {
+    id: newSwarmId(random),
+    spec: DEFAULT_SPEC,
+    joinSecrets: options.joinSecrets ?? { worker: newSwarmId(random), manager: newSwarmId(random) },
+    authority: options.authority ?? (await createAuthority("swarm-ca", clock.wall())),
+    defaultAddressPools: options.defaultAddressPools ?? ["10.0.0.0/8"],
+    subnetSize: options.subnetSize ?? 24,
+    dataPathPort: options.dataPathPort ?? 4789,
+    ...(options.restricted === true && { restricted: true }),
+    unlockKey: "",
+  };
+  await context.write([{ table: "clusters", seen: 0, put: cluster }, ...createDefaultNetworks(random)], { whole: true });
+}

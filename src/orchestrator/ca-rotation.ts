@@ -1,0 +1,45 @@
+import { digestOf } from "../lib/pki/index.ts";
+import { pause } from "../lib/platform/index.ts";
+import { KvorumError, messageOf } from "../lib/util/errors.ts";
+import type { Scope } from "../lib/util/scope.ts";
+import type { OrchestratorContext } from "../server/index.ts";
+import type { SwarmView } from "../server/state/index.ts";
+import { PLAN_RETRY_MS } from "./limits.ts";
+import { Waker } from "./waker.ts";
+
+/**
+ * Completes a CA rotation once every node presents a certificate from the new CA. Runs until the
+ * leadership term ends.
+ */
+export function watchCaRotation(context: OrchestratorContext, term: Scope): void {
+  const wake = new Waker(context.platform.clock);
+  term.spawn("CA rotation", async (signal) => {
+    signal.addEventListener("abort", wake.call);
+    while (!signal.aborted) {
+      using _change = context.onceChanged(wake.call);
+      const { cluster } = context.view();
+      if (cluster === undefined || !isRotationComplete(context.view())) await wake.sleep(Number.POSITIVE_INFINITY);
+      else {
+        const { rotation: _, ...put } = cluster;
+        try {
+          await context.write([{ table: "clusters", seen: cluster.modifyIndex, put }], { whole: true });
+          context.logger.info("All nodes have certificates from the new CA");
+        } catch (error) {
+          if (!(error instanceof KvorumError)) throw error;
+          context.logger.warn("Failed to complete the CA rotation; retrying", { error: messageOf(error) });
+          await pause(context.platform.clock, PLAN_RETRY_MS, signal);
+        }
+      }
+    }
+  });
+}
+
+/**
+ * Returns whether all nodes use the new CA. Offline nodes must return or be removed first, or their
+ * certificates would no longer be trusted.
+ */
+function isRotationComplete({ cluster, nodes }: SwarmView): boolean {
+  if (cluster?.rotation === undefined) return false;
+  const currentIssuer = digestOf(cluster.authority.certificate);
+  return [...nodes.entries()].every(([, { issuer }]) => issuer === undefined || issuer === currentIssuer);
+}

@@ -1,0 +1,31 @@
+import type { PortConfig, ServiceRow } from "../../model/index.ts";
+import { FIRST_AUTOMATIC_PORT, LAST_AUTOMATIC_PORT } from "./limits.ts";
+
+/** Returns the key under which a published port must be unique, such as `8080/tcp`. */
+export function portKey({ PublishedPort = 0, Protocol = "tcp" }: PortConfig): string {
+  return `${PublishedPort}/${Protocol}`;
+}
+
+/** Tracks which service owns each ingress port, including plans that are not written yet. */
+export class PublishedPorts {
+  readonly #owners = new Map<string, string>();
+
+  change(id: string, before: ServiceRow | undefined, after: ServiceRow | undefined): void {
+    for (const port of before?.endpoint.ports ?? []) if (isIngressPort(port) && this.#owners.get(portKey(port)) === id) this.#owners.delete(portKey(port));
+    for (const port of after?.endpoint.ports ?? []) if (isIngressPort(port)) this.#owners.set(portKey(port), id);
+  }
+
+  /** Returns an unused port number, or `undefined` if the automatic range is exhausted. */
+  findFree(port: PortConfig, taken: ReadonlySet<string>): number | undefined {
+    for (let number = FIRST_AUTOMATIC_PORT; number <= LAST_AUTOMATIC_PORT; number++) {
+      const key = portKey({ ...port, PublishedPort: number });
+      if (!this.#owners.has(key) && !taken.has(key)) return number;
+    }
+    return undefined;
+  }
+}
+
+/** Returns whether a port is published on all nodes (ingress mode). */
+export function isIngressPort({ PublishMode = "ingress", PublishedPort = 0 }: PortConfig): boolean {
+  return PublishMode === "ingress" && PublishedPort !== 0;
+}

@@ -1,0 +1,56 @@
+import type { GenericResource, Platform, PortConfig, TaskRow } from "../../model/index.ts";
+import { type ClusterLayout, listRequirements, type Requirement } from "./capabilities.ts";
+import { compileConstraints, type NodeTest } from "./constraint-match.ts";
+import { portKey } from "./published-ports.ts";
+
+/** The requirements that a node must meet to run a task. */
+export interface TaskRequirements {
+  readonly serviceId: string;
+  readonly capabilities: readonly Requirement[];
+  readonly meetsConstraints: NodeTest;
+  readonly platforms: readonly Platform[];
+  readonly nanoCpus: number;
+  readonly memoryBytes: number;
+  readonly generic: ReadonlyMap<string, number>;
+  /** Host-mode ports. */
+  readonly ports: readonly string[];
+  /** Plugins as `Type/Name`. */
+  readonly plugins: readonly string[];
+  /** Maximum tasks of the service per node, or 0 for no limit. */
+  readonly maxReplicas: number;
+}
+
+/** Volume drivers that every engine has built in. */
+const BUILT_IN = new Set(["", "local"]);
+
+export function getTaskRequirements(task: TaskRow, cluster: ClusterLayout): TaskRequirements {
+  const { serviceId, spec, ports } = task;
+  const { Placement, Resources, ContainerSpec, LogDriver } = spec;
+  const reserved = Resources?.Reservations;
+  const volumes = (ContainerSpec?.Mounts ?? []).map(({ VolumeOptions }) => VolumeOptions?.DriverConfig?.Name ?? "");
+  const log = LogDriver?.Name ?? "";
+  return {
+    serviceId,
+    capabilities: listRequirements(task, cluster),
+    meetsConstraints: compileConstraints(Placement?.Constraints),
+    platforms: Placement?.Platforms ?? [],
+    nanoCpus: reserved?.NanoCPUs ?? 0,
+    memoryBytes: reserved?.MemoryBytes ?? 0,
+    generic: getReservedAmounts(reserved?.GenericResources ?? []),
+    ports: ports.filter(isHostPort).map(portKey),
+    plugins: [...volumes.filter((name) => !BUILT_IN.has(name)).map((name) => `Volume/${name}`), ...(log === "" || log === "none" ? [] : [`Log/${log}`])],
+    maxReplicas: Placement?.MaxReplicas ?? 0,
+  };
+}
+
+function isHostPort({ PublishMode, PublishedPort = 0 }: PortConfig): boolean {
+  return PublishMode === "host" && PublishedPort !== 0;
+}
+
+/**
+ * Returns the reserved amounts by kind. Reservations are always counts, even if nodes advertise
+ * named resources.
+ */
+function getReservedAmounts(resources: readonly GenericResource[]): ReadonlyMap<string, number> {
+  return new Map(resources.flatMap(({ DiscreteResourceSpec: amount }) => (amount === undefined ? [] : [[amount.Kind, amount.Value] as const])));
+}

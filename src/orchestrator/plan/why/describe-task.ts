@@ -1,0 +1,65 @@
+import { isOnLostEngine, type NodeRow, type TaskReasonBy, type TaskRow } from "../../../model/index.ts";
+import { isUnplaced } from "../place.ts";
+import { hasEnded, isWanted } from "../states.ts";
+
+/**
+ * Describes a task's state and the reason for it. `node` is its node, or `undefined` if it has none
+ * or the node was removed. `nodes` is the cluster size.
+ */
+export function describeTask(task: TaskRow, node: NodeRow | undefined, nodes: number): string {
+  const name = node?.description?.Hostname || task.nodeId;
+  if (hasEnded(task)) return describeEnded(task, name);
+  if (!isWanted(task)) {
+    if (task.nodeId === "") return `Was cancelled before it was scheduled${formatReason(task)}`;
+    if (node === undefined || node.status.state === "down") return `Is waiting to stop on ${name}, which cannot be reached${formatReason(task)}`;
+    if (isOnLostEngine(task, node)) return `Is waiting to stop on ${name}, whose Docker Engine is unavailable${formatReason(task)}`;
+    return `Is stopping on ${name}${formatReason(task)}`;
+  }
+  if (isUnplaced(task)) return `Waits for a node: ${task.status.error || "the next plan places it"}${formatReason(task)}`;
+  if (node === undefined) return `Was on node ${name}, which has left the cluster`;
+  if (node.status.state === "down") return `Was last seen on ${name}, which is down`;
+  if (isOnLostEngine(task, node)) return `Was last seen on ${name}, whose Docker Engine is unavailable`;
+  return `${describeProgress(task, name)}${formatReason(task)}${nodes === 1 ? "" : describeCandidates(task)}`;
+}
+
+function describeProgress({ status, desiredState, notBefore }: TaskRow, name: string): string {
+  if (status.state === "running") return `Runs on ${name}`;
+  if (status.state === "ready" && desiredState === "ready")
+    return notBefore === undefined
+      ? `Is ready on ${name} and starts when the task before it has ended`
+      : `Is ready on ${name} and starts when the restart delay is over`;
+  if (status.state === "assigned") return `Was assigned to ${name}, which has not accepted it yet`;
+  return `Is being started on ${name} (${status.state})`;
+}
+
+function describeEnded({ status, reason }: TaskRow, name: string): string {
+  const { state, error, exitCode } = status;
+  const where = name === "" ? "" : ` on ${name}`;
+  const code = exitCode === undefined || exitCode === 0 || error.includes(`(${exitCode})`) ? "" : ` with exit code ${exitCode}`;
+  const outcome = { complete: "Completed", failed: "Failed", rejected: "Was rejected", orphaned: "Was orphaned" }[state as string];
+  if (outcome === undefined) return `Stopped${where}${reason?.kind === "stopped" ? formatReason({ reason }) : ""}`;
+  const last = reason?.by === "policy" ? "; the restart policy allows no other task" : "";
+  return `${outcome}${where}${code}${error === "" ? "" : `: ${error}`}${last}`;
+}
+
+/** Causes to prepend to a stop message that does not state the cause itself. */
+const CAUSES: Readonly<Partial<Record<TaskReasonBy, string>>> = {
+  update: "the service is updated",
+  rollback: "the service is rolled back",
+  "node-down": "its node is down",
+  drain: "its node is drained",
+  constraint: "its node no longer meets the constraints",
+  resources: "its node has become too small",
+  rebalance: "tasks are being rebalanced",
+};
+
+function formatReason({ reason }: Pick<TaskRow, "reason">): string {
+  if (reason === undefined || reason.message === "") return "";
+  const cause = reason.kind === "stopped" ? CAUSES[reason.by] : undefined;
+  return `; ${cause === undefined ? "" : `${cause}, `}${reason.message}`;
+}
+
+function describeCandidates({ reason }: TaskRow): string {
+  if (reason?.kind !== "placed" || reason.candidates === undefined) return "";
+  return reason.candidates === 1 ? "; no other node was suitable" : `; ${reason.candidates} nodes were suitable`;
+}

@@ -1,0 +1,33 @@
+import type { Clock } from "../lib/platform/index.ts";
+
+/** An interruptible sleep for a control loop. */
+export class Waker {
+  readonly #clock: Clock;
+  #called = false;
+  #resume: (() => void) | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Wakes the sleeper. If none is sleeping, the next sleep returns immediately. */
+  readonly call = (): void => {
+    this.#called = true;
+    this.#resume?.();
+  };
+
+  /** Sleeps until woken or until `ms` have passed. Returns immediately if a wake-up is pending. */
+  async sleep(ms: number): Promise<void> {
+    if (!this.#called) {
+      await new Promise<void>((resolve) => {
+        const timer = ms === Number.POSITIVE_INFINITY ? undefined : this.#clock.after(Math.max(0, ms), resolve);
+        this.#resume = () => {
+          timer?.[Symbol.dispose]();
+          resolve();
+        };
+      });
+      this.#resume = undefined;
+    }
+    this.#called = false;
+  }
+}

@@ -1,0 +1,47 @@
+import { KvorumError } from "../lib/util/errors.ts";
+import type { AclAuthMethodRow } from "../model/index.ts";
+
+/** A caller that an auth method has authenticated. */
+export interface LoginIdentity {
+  /** Returns true if a binding rule's selector matches this identity. */
+  matches(selector: string): boolean;
+  /** The variables available to bind names. */
+  readonly variables: Readonly<Record<string, string>>;
+}
+
+/** Rules for authenticating `auto_config` agents, which have no cluster credentials yet. */
+export interface AutoConfigAuthRules {
+  /** The settings of an auth method of type `jwt`. */
+  readonly method: Readonly<Record<string, unknown>>;
+  /** Selectors that must all match. `${node}` expands to the agent's node name. */
+  readonly claimAssertions: readonly string[];
+}
+
+/** The fields of an auth method that determine how it authenticates. */
+type MethodSettings = Pick<AclAuthMethodRow, "type" | "config">;
+
+/**
+ * Validates auth methods and authenticates bearer tokens. All methods throw `KvorumError` with
+ * Consul's messages.
+ */
+export interface AuthMethodService {
+  /** Validates the settings of a method. With `offline`, contacts no key server. */
+  check(method: MethodSettings, options?: { readonly offline: boolean }): void | Promise<void>;
+  checkSelector(method: MethodSettings, selector: string): void;
+  /** Returns the variables that the method's binding rules may use, with placeholder values. */
+  variables(method: AclAuthMethodRow): Readonly<Record<string, string>>;
+  /** Rejects with `permission-denied` if the bearer token is not valid. */
+  authenticate(method: MethodSettings, bearerToken: string): Promise<LoginIdentity>;
+}
+
+/** A stub for servers started without auth methods. */
+export const NO_AUTH_METHODS: AuthMethodService = {
+  check: throwUnavailable,
+  checkSelector: throwUnavailable,
+  variables: () => ({}),
+  authenticate: async () => throwUnavailable(),
+};
+
+function throwUnavailable(): never {
+  throw new KvorumError("internal", "This server was started without auth methods");
+}

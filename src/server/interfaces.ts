@@ -1,0 +1,128 @@
+import type { RaftNode } from "../cluster/raft/index.ts";
+import type { Rpc } from "../cluster/rpc/index.ts";
+import type { Platform } from "../lib/platform/index.ts";
+import type { NodeId } from "../lib/util/ids.ts";
+import type { AutopilotConfig, Backend, DatacenterCoordinates, Happening, KeyringAnswer, RequestOf } from "../model/index.ts";
+import type { AccessSettings } from "./access/tokens.ts";
+import type { AutoConfigAuthRules, AuthMethodService } from "./auth-method-service.ts";
+import type { Member } from "./member.ts";
+import type { OrchestratorFactory } from "./orchestrator-service.ts";
+import type { StateHub } from "./state-hub.ts";
+
+export type { Member } from "./member.ts";
+
+/** An agent in this datacenter's LAN gossip pool. */
+export type PoolAgent = Omit<Member, "voter">;
+
+export interface Suspicion {
+  readonly name: string;
+  /** How long the member has been suspected. */
+  readonly forMs: number;
+  /** Number of members that independently failed to reach it. */
+  readonly accusers: number;
+}
+
+/** Provides the leader with the members of the LAN pool. Implemented by the `node` module. */
+export interface MemberSource {
+  /**
+   * Returns this datacenter's agents, including failed and departed ones until they are reaped.
+   * Names are unique. Returns a new array only when a member changes.
+   */
+  members(): readonly PoolAgent[];
+  /** Registers a listener for members that join, change, fail, leave or are reaped. */
+  onChange(listener: () => void): Disposable;
+  /** Returns the members that are suspected but not yet declared dead. */
+  suspicions?(): readonly Suspicion[];
+  /** Registers a listener for new suspicions. It is not called when a suspicion ends. */
+  onSuspicion?(listener: () => void): Disposable;
+  /** Registers a listener for membership events to record in the journal. */
+  onNews?(listener: (news: Happening) => void): Disposable;
+  /** Forces a failed member into the left state in all pools. Ignores unknown names. */
+  dismiss(name: string): Promise<void>;
+}
+
+/** Provides access to servers in other datacenters. Implemented by the `node` module. */
+export interface DatacenterRouter {
+  /**
+   * Returns a datacenter's backend. Throws `unknown-datacenter` with Consul's message if none of
+   * its servers is known.
+   */
+  of(datacenter: string): Backend;
+}
+
+/** Gossip operations used by server endpoints. Implemented by the `node` module. */
+export interface GossipPoolService {
+  /**
+   * Broadcasts an event to the LAN pool without coalescing. Throws `bad-request` if it is too
+   * large.
+   */
+  fireEvent(name: string, payload: Uint8Array): void;
+  /**
+   * Runs a keyring operation on the WAN pool (unless `localOnly`) and then on the LAN pool.
+   * Failures are reported in each pool's response.
+   */
+  keyring(request: Pick<RequestOf<"Operator.Keyring">, "operation" | "key" | "relayFactor" | "localOnly" | "options">): Promise<readonly KeyringAnswer[]>;
+  /** Returns all datacenters, including the local one, nearest first. */
+  datacenters(): readonly string[];
+  datacenterCoordinates(): readonly DatacenterCoordinates[];
+}
+
+/** A server's identity and configuration. */
+export interface ServerSettings {
+  readonly id: NodeId;
+  readonly nodeName: string;
+  readonly datacenter: string;
+  /** The version that is published in the catalog. */
+  readonly version: string;
+  /** Minimum session TTL. */
+  readonly sessionTtlMinMs: number;
+  readonly defaultQueryTimeMs: number;
+  readonly maxQueryTimeMs: number;
+  readonly rpcHoldTimeoutMs: number;
+  /** The initial autopilot configuration of a new cluster. */
+  readonly autopilot: Omit<AutopilotConfig, "createIndex" | "modifyIndex">;
+  readonly failedAfterMs: number;
+  /** How long the leader batches coordinate updates. Defaults to 5 s. */
+  readonly coordinatePeriodMs?: number;
+  readonly deadAfterMs: number;
+  /** ACLs are disabled if omitted. */
+  readonly access?: AccessSettings;
+  /**
+   * Determines which agents may use auto-config (`auto_config.authorization`). Disabled if omitted.
+   */
+  readonly introductions?: AutoConfigAuthRules | undefined;
+  /** Nodes authenticate with swarm certificates, so a removed node can no longer call servers. */
+  readonly usesSwarmCertificates?: boolean;
+  /** `journal.keep_values`. Defaults to true. */
+  readonly journalValues?: boolean;
+}
+
+/** A server's dependencies. The caller owns `raft` and `rpc`, and closes them after the server. */
+export interface ServerOptions {
+  readonly settings: ServerSettings;
+  readonly platform: Platform;
+  readonly raft: RaftNode;
+  readonly rpc: Rpc;
+  readonly hub: StateHub;
+  /**
+   * Server addresses to dial while no leader is known, in addition to those in the Raft
+   * configuration.
+   */
+  readonly joins: readonly string[];
+  /** Directory that holds a snapshot archive until it is verified. Defaults to `/tmp`. */
+  readonly spoolFolder?: string;
+  /** The LAN pool. If omitted, only the Raft configuration provides members. */
+  readonly members?: MemberSource | undefined;
+  /** If omitted, no other datacenter is reachable. */
+  readonly datacenters?: DatacenterRouter | undefined;
+  /** The `-bootstrap-expect` value, or 0 to disable automatic bootstrapping. */
+  readonly expect?: number;
+  /** If omitted, the server is not in any gossip pool. */
+  readonly pools?: GossipPoolService;
+  /**
+   * Creates the orchestrator that runs while this server is the leader. If omitted, there is none.
+   */
+  readonly orchestrator?: OrchestratorFactory | undefined;
+  /** If omitted, ACL login is unavailable. */
+  readonly logins?: AuthMethodService | undefined;
+}

@@ -1,0 +1,126 @@
+import { pause } from "../../lib/platform/index.ts";
+import { passBugs } from "../../lib/util/assert.ts";
+import { messageOf } from "../../lib/util/errors.ts";
+import { Scope } from "../../lib/util/scope.ts";
+import type { ServerContext } from "../context.ts";
+import { LEADER_TASKS_RETRY_MS, VERSION_NEGOTIATION_MS } from "../limits.ts";
+
+/** A background task of the leader. It stops when the scope of the leadership term closes. */
+export interface LeaderTask {
+  readonly name: string;
+  readonly start: (term: Scope) => void | Promise<void>;
+}
+
+/**
+ * Starts the leader's duties when this server becomes leader, after its first entry has been
+ * applied, and ends them with the leadership.
+ *
+ * Terms never overlap. Duties keep their state in objects that outlive a term, so the late cleanup
+ * of one term would otherwise disable the duties of the next.
+ */
+export class LeaderTaskRunner implements AsyncDisposable {
+  readonly #context: ServerContext;
+  readonly #tasks: readonly LeaderTask[];
+  readonly #subscription: Disposable;
+  #term: Scope | undefined;
+  #raftTerm = -1;
+  #closed = false;
+  #started: Promise<void> = Promise.resolve();
+  /** Settles when the duties of all earlier terms have released their resources. */
+  #ended: Promise<void> = Promise.resolve();
+
+  constructor(context: ServerContext, duties: readonly LeaderTask[]) {
+    this.#context = context;
+    this.#tasks = duties;
+    this.#subscription = context.raft.onLeadership(() => this.#onLeadershipChange());
+    this.#onLeadershipChange();
+  }
+
+  /** The scope of the current leadership term, if this server is the leader. */
+  get term(): Scope | undefined {
+    return this.#term;
+  }
+
+  /** Resolves when the tasks have started or leadership is lost. */
+  get started(): Promise<void> {
+    return this.#started;
+  }
+
+  /**
+   * Restarts all tasks as a new leader would, discarding everything they derived from the previous
+   * state. Does nothing on a follower.
+   */
+  restart(): void {
+    if (this.#term === undefined) return;
+    this.#end();
+    this.#begin();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#closed = true;
+    this.#subscription[Symbol.dispose]();
+    this.#resign();
+    await this.#ended;
+  }
+
+  #onLeadershipChange(): void {
+    const { role, term } = this.#context.raft.status();
+    const isLeader = role === "leader" && !this.#closed;
+    this.#context.meters.isLeader.set(isLeader ? 1 : 0);
+    if (isLeader && this.#term !== undefined && this.#raftTerm === term) return;
+    this.#resign();
+    if (!isLeader) return;
+    this.#raftTerm = term;
+    this.#context.logger.info("Cluster leadership acquired");
+    this.#begin();
+  }
+
+  #begin(): void {
+    const scope = new Scope((name, error) => this.#context.logger.error("Leader task failed", { duty: name, error: messageOf(error) }));
+    this.#term = scope;
+    this.#started = this.#start(scope);
+    scope.spawn("start", () => this.#started);
+  }
+
+  async #start(scope: Scope): Promise<void> {
+    const { clock } = this.#context.platform;
+    await this.#waitForEarlierTerms();
+    while (!scope.closed) {
+      try {
+        const startedAt = clock.now();
+        await this.#context.raft.readBarrier();
+        this.#context.meters.barrier.observe(clock.now() - startedAt);
+        for (const duty of this.#tasks) if (!scope.closed) await duty.start(scope);
+        return;
+      } catch (error) {
+        passBugs(error);
+        if (scope.closed) return;
+        this.#context.logger.warn("Failed to start leader tasks; retrying", { error: messageOf(error) });
+        await pause(this.#context.platform.clock, LEADER_TASKS_RETRY_MS, scope.signal);
+      }
+    }
+  }
+
+  async #waitForEarlierTerms(): Promise<void> {
+    const { platform, logVersions } = this.#context;
+    // A write of an earlier term can be waiting for the negotiation, which a duty of this term ends.
+    using _deadline = platform.clock.after(VERSION_NEGOTIATION_MS, () => logVersions.endNegotiation());
+    await this.#ended;
+  }
+
+  #resign(): void {
+    if (this.#term !== undefined) this.#context.logger.info("Cluster leadership lost");
+    this.#end();
+  }
+
+  /** Closes the current term. Closing includes its start, which waits for the term before it. */
+  #end(): void {
+    const scope = this.#term;
+    if (scope === undefined) return;
+    this.#term = undefined;
+    this.#ended = scope[Symbol.asyncDispose]().catch((error: unknown) => {
+      passBugs(error);
+      this.#context.logger.error("Leader tasks did not stop cleanly", { error: messageOf(error) });
+    });
+  }
+}

@@ -1,0 +1,92 @@
+import type { Logger, Platform } from "../lib/platform/index.ts";
+import type { Scope } from "../lib/util/scope.ts";
+import type {
+  Admission,
+  Admitted,
+  EngineRequest,
+  EngineResponse,
+  LogPiece,
+  NodeReport,
+  SwarmChange,
+  SwarmWritten,
+  TaskReport,
+  TrafficChanges,
+  TrafficQuestion,
+} from "../model/index.ts";
+import type { Member } from "./member.ts";
+import type { SwarmView } from "./state/index.ts";
+
+/**
+ * The orchestrator's interface to the server, which calls it only on the leader. Provided by the
+ * `node` module.
+ */
+export interface OrchestratorService {
+  /**
+   * Called once this server is the leader and has applied all earlier entries. Background work
+   * stops when the scope closes.
+   */
+  start(term: Scope): void | Promise<void>;
+  /** `checkHost` is called before a write that grants host privileges, and throws to deny it. */
+  request(request: EngineRequest, checkHost?: () => void): Promise<EngineResponse>;
+  report(report: NodeReport): Promise<{ readonly known: boolean }>;
+  admit(admission: Admission): Promise<Admitted>;
+  /**
+   * Adds task output to a log session. Resolves with `false` if the session no longer has a reader.
+   */
+  publishLogs(session: string, pieces: readonly LogPiece[]): Promise<boolean>;
+  /**
+   * Returns a log session's buffered output, waiting up to `waitMs` for some. `begin` creates the
+   * session.
+   */
+  takeLogs(request: { readonly session: string; readonly begin: boolean; readonly waitMs: number }): Promise<readonly LogPiece[]>;
+  /** Allocates a network address for a standalone container. */
+  attach(request: { readonly nodeId: string; readonly networkId: string; readonly address: string }): Promise<string>;
+  /** Publishes the DNS names of an attached container on the network. */
+  nameAttached(request: { readonly nodeId: string; readonly networkId: string; readonly address: string; readonly names: readonly string[] }): Promise<void>;
+  detach(request: { readonly nodeId: string; readonly networkId: string; readonly address: string }): Promise<void>;
+  /**
+   * Returns changes to task endpoints once they differ from the node's version, or when the wait
+   * times out.
+   */
+  traffic(request: TrafficQuestion): Promise<TrafficChanges>;
+  /**
+   * Drains traffic from a task. Resolves with `true` when no node routes to it, or `false` after
+   * `waitMs`.
+   */
+  retire(request: { readonly taskId: string; readonly waitMs: number }): Promise<boolean>;
+}
+
+/** The server facilities that the orchestrator depends on: the store, the member list and Raft. */
+export interface OrchestratorContext {
+  readonly platform: Platform;
+  readonly logger: Logger;
+  readonly datacenter: string;
+  /** This server's agent ID. */
+  readonly agentId: string;
+  /** Returns the current state of all swarm objects. */
+  view(): SwarmView;
+  /** Calls `changed` once, in the tick after a commit that changes any swarm object. */
+  onceChanged(changed: () => void): Disposable;
+  /**
+   * Writes a batch, atomically if `whole` is set. Rejects with `not-leader`, `no-leader` or
+   * `unavailable`.
+   */
+  write(changes: readonly SwarmChange[], options: { readonly whole: boolean }): Promise<SwarmWritten>;
+  /** Writes task statuses. Rejects with the same errors as `write`. */
+  report(reports: readonly TaskReport[]): Promise<SwarmWritten>;
+  /** Returns this datacenter's agents and servers, according to gossip and Raft. */
+  members(): readonly Member[];
+  /** Registers a listener for members that join, change, fail, leave or are reaped. */
+  onMembersChanged(listener: () => void): Disposable;
+  /**
+   * Returns the agent IDs of servers that are not responding to this leader. Raft detects this
+   * sooner than gossip, especially for the previous leader.
+   */
+  unresponsiveServers(): ReadonlySet<string>;
+  /** Removes another server from the Raft configuration, if it is in it. Rejects as `write` does. */
+  removeServer(agentId: string): Promise<void>;
+  /** Returns the leader's agent ID, or `undefined` if there is no leader. */
+  leader(): string | undefined;
+}
+
+export type OrchestratorFactory = (context: OrchestratorContext) => OrchestratorService;

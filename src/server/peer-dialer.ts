@@ -1,0 +1,40 @@
+import { Recurring, untilAligned } from "../lib/platform/index.ts";
+import { inBackground } from "../lib/util/background.ts";
+import { messageOf } from "../lib/util/errors.ts";
+import type { ServerContext } from "./context.ts";
+import { PEER_DIAL_INTERVAL_MS } from "./limits.ts";
+
+/**
+ * Dials the other servers while no leader is known. Raft only talks to known addresses, so after an
+ * address change this loop tries both the stored addresses and the configured join addresses.
+ */
+export class PeerDialer implements Disposable {
+  readonly #context: ServerContext;
+  readonly #joinAddresses: readonly string[];
+  readonly #loop: Recurring;
+
+  constructor(context: ServerContext, joinAddresses: readonly string[]) {
+    this.#context = context;
+    this.#joinAddresses = joinAddresses;
+    this.#loop = new Recurring({
+      clock: context.platform.clock,
+      run: () => this.#dialPeers(),
+      pauseMs: () => untilAligned(context.platform.clock.now(), PEER_DIAL_INTERVAL_MS),
+      failed: (error) => context.logger.warn("Failed to contact the other servers", { error: messageOf(error) }),
+    });
+    this.#loop.next(0);
+  }
+
+  [Symbol.dispose](): void {
+    this.#loop[Symbol.dispose]();
+  }
+
+  #dialPeers(): void {
+    if (this.#context.leadership.view.leader !== undefined) return;
+    const { rpc, raft, logger } = this.#context;
+    for (const server of raft.status().configuration.servers) if (!rpc.connectedTo(server.id)) rpc.contact(server.id, server.address);
+    for (const address of this.#joinAddresses) {
+      if (address !== rpc.address) inBackground(rpc.greet(address), (error) => logger.debug("Failed to reach server", { address, error: messageOf(error) }));
+    }
+  }
+}

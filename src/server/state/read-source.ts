@@ -1,0 +1,15 @@
+export { TOPIC } from "./topics.ts";
+
+import type { Tables } from "./tables/tables.ts";
+import type { WatchHub, WatchSet } from "./watch.ts";
+
+/** What table readers need: the current tables, which a restore replaces, and the watch hub. */
+export interface ReadSource {
+  readonly tables: Tables;
+  readonly hub: WatchHub;
+}
+
+/** Adds the topics to the watch set, if there is one. */
+export function watchTopics({ hub }: ReadSource, watch: WatchSet | undefined, ...topics: readonly string[]): void {
+  if (watch !== undefined) for (const topic of topics) watch.add(hub, "topic", topic);
+}

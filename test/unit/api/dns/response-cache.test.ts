@@ -1,0 +1,55 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { AnswerSources } from "../../../../src/api/dns/answer-sources.ts";
+import { TYPE } from "../../../../src/api/dns/codes.ts";
+import { encodeCacheableReply } from "../../../../src/api/dns/encode.ts";
+import { ResponseCache } from "../../../../src/api/dns/response-cache.ts";
+import { SHORT_CACHE_TTL_MS, LONG_CACHE_TTL_MS } from "../../../../src/api/dns/limits.ts";
+import { buildInternalQuestion } from "../../../../src/api/dns/question.ts";
+import { emptyReply } from "../../../../src/api/dns/reply.ts";
+import type { MonotonicMs } from "../../../../src/lib/platform/index.ts";
+
+const answer = { message: Buffer.from("answer"), serials: [], reverse: false };
+const at = (ms: number): MonotonicMs => ms as MonotonicMs;
+
+describe("ResponseCache", () => {
+  it("caches a response on the second request, until it expires", () => {
+    for (const lastsMs of [SHORT_CACHE_TTL_MS, LONG_CACHE_TTL_MS]) {
+      const cache = new ResponseCache();
+      const put = (now: number): void => cache.put("q", answer, { sources: new AnswerSources(), varies: false, now: at(now), chance: 0, lastsMs });
+      put(10_000);
+      assert.equal(cache.get("q", at(10_001), 0), undefined);
+      const createdAt = 10_000 + lastsMs - 1;
+      put(createdAt);
+      assert.equal(cache.get("q", at(createdAt + lastsMs - 1), 0)?.message, answer.message);
+      assert.equal(cache.get("q", at(createdAt + lastsMs), 0), undefined);
+    }
+  });
+
+  it("records the offsets of SOA serial numbers so that they can be updated", () => {
+    const reply = emptyReply(buildInternalQuestion("none.service.consul", TYPE.A));
+    const numbers = [1_700_000_000, 3_600, 600, 86_400, 0] as const;
+    reply.authorities = [{ name: "consul", type: TYPE.SOA, ttl: 0, data: { kind: "soa", server: "ns.consul", mailbox: "hostmaster.consul", numbers } }];
+    const { message, serials } = encodeCacheableReply(reply, true) ?? { message: Buffer.alloc(0), serials: [] };
+    assert.deepEqual(
+      serials.map((place) => message.readUInt32BE(place)),
+      [1_700_000_000],
+    );
+  });
+
+  it("evicts a response when its source data changes", () => {
+    const cache = new ResponseCache();
+    let change = (): void => {};
+    for (const now of [1, 2]) {
+      const sources = new AnswerSources();
+      sources.reads((changed) => {
+        change = changed;
+        return { [Symbol.dispose]: () => {} };
+      });
+      cache.put("q", answer, { sources, varies: false, now: at(now), chance: 0, lastsMs: LONG_CACHE_TTL_MS });
+    }
+    assert.equal(cache.get("q", at(3), 0)?.message, answer.message);
+    change();
+    assert.equal(cache.get("q", at(3), 0), undefined);
+  });
+});

@@ -1,0 +1,81 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { Deadlines } from "../../../src/cluster/rpc/index.ts";
+import { EMPTY_BYTES } from "../../../src/lib/util/byte-string.ts";
+import type { KvEntry } from "../../../src/model/index.ts";
+import { LOCK_HOLD_BACK_MS, LOCK_TURN_MS } from "../../../src/server/limits.ts";
+import { LockHandover, type LockWait } from "../../../src/server/lock-handover.ts";
+import { HandClock } from "../../support/hand-clock.ts";
+
+const entry = (session: string, lockIndex: number): KvEntry => ({
+  key: EMPTY_BYTES,
+  value: EMPTY_BYTES,
+  flags: 0n,
+  lockIndex,
+  session,
+  createIndex: 1,
+  modifyIndex: 2,
+});
+
+function createHandover(waiting: number): {
+  readonly clock: HandClock;
+  readonly turns: LockHandover;
+  readonly told: number[];
+  look(value: unknown): readonly boolean[];
+} {
+  const clock = new HandClock();
+  const turns = new LockHandover({ clock, deadlines: new Deadlines(clock) });
+  const waits = Array.from({ length: waiting }, () => turns.begin(entry("a", 1)) as LockWait);
+  const told: number[] = [];
+  clock.turn(1);
+  return { clock, turns, told, look: (value) => waits.map((wait, at) => turns.deferNotification(wait, value, () => told.push(at))) };
+}
+
+describe("LockHandover", () => {
+  it("notifies the longest waiter first and the others after a delay", () => {
+    const { clock, told, look } = createHandover(3);
+    assert.deepEqual(look(entry("", 1)), [false, true, true]);
+    clock.turn(LOCK_TURN_MS);
+    assert.deepEqual(told, []);
+    clock.turn(1 + LOCK_TURN_MS);
+    assert.deepEqual(told, [1, 2]);
+  });
+
+  it("bounds the notification delay when the lock keeps changing hands", () => {
+    const { clock, told, look } = createHandover(1);
+    for (let at = 0; at * 10 < LOCK_HOLD_BACK_MS; at++) {
+      clock.turn(1 + at * 10);
+      assert.deepEqual(look(entry("b", 2 + at)), [true]);
+    }
+    clock.turn(LOCK_HOLD_BACK_MS);
+    assert.deepEqual(told, []);
+    clock.turn(1 + LOCK_HOLD_BACK_MS);
+    assert.deepEqual(told, [0]);
+    assert.deepEqual(look(entry("c", 99)), [false]);
+  });
+
+  it("does not defer a value change by the holder or a deletion", () => {
+    const { turns, look } = createHandover(2);
+    assert.deepEqual(look(entry("a", 1)), [false, false]);
+    assert.deepEqual(look(undefined), [false, false]);
+    for (const value of [undefined, [], entry("", 1), entry("", 0)]) assert.equal(turns.begin(value), undefined);
+  });
+
+  it("delays the previous holder until the waiter has tried or its turn has expired", async () => {
+    for (const tries of [true, false]) {
+      const { clock, turns, look } = createHandover(1);
+      const free = entry("", 1);
+      look(free);
+      turns.recordRelease(free, "a");
+      let resumed = false;
+      const waited = turns.waitForTurn("a", free)?.then(() => {
+        resumed = true;
+      });
+      await Promise.resolve();
+      assert.equal(resumed, false);
+      if (tries) assert.equal(turns.waitForTurn("b", free), undefined);
+      else clock.turn(1 + LOCK_TURN_MS);
+      await waited;
+    }
+  });
+});

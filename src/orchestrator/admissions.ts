@@ -44,7 +44,8 @@ export class Admissions {
    * `too-many-requests`.
    */
   take(admission: Admission): Promise<Admitted> {
-    if (this.#waiting.length >= MAX_WAITING_ADMISSIONS) return Promise.reject(new KvorumError("too-many-requests", "Too many concurrent join requests; try again later"));
+    if (this.#waiting.length >= MAX_WAITING_ADMISSIONS)
+      return Promise.reject(new KvorumError("too-many-requests", "Too many concurrent join requests; try again later"));
     return new Promise((settle, fail) => {
       this.#waiting.push({ admission, settle, fail });
       if (!this.#writing) void this.#write();

@@ -1,7 +1,7 @@
-import { createAuthority } from "../lib/pki/index.ts";
+import { createCa } from "../lib/pki/index.ts";
 import { type ClusterRow, newSwarmId } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
-import { DEFAULT_SPEC, createDefaultNetworks } from "./control/index.ts";
+import { createDefaultNetworks, DEFAULT_SPEC } from "./control/index.ts";
 
 /** Settings that `swarm init` fixes for the lifetime of the cluster. */
 export type ClusterOptions = Partial<Pick<ClusterRow, "defaultAddressPools" | "subnetSize" | "dataPathPort" | "authority" | "joinSecrets" | "restricted">>;
@@ -17,7 +17,7 @@ export async function bootstrapSwarm(context: OrchestratorContext, options: Clus
     id: newSwarmId(random),
     spec: DEFAULT_SPEC,
     joinSecrets: options.joinSecrets ?? { worker: newSwarmId(random), manager: newSwarmId(random) },
-    authority: options.authority ?? (await createAuthority("swarm-ca", clock.wall())),
+    authority: options.authority ?? (await createCa("swarm-ca", clock.wall())),
     defaultAddressPools: options.defaultAddressPools ?? ["10.0.0.0/8"],
     subnetSize: options.subnetSize ?? 24,
     dataPathPort: options.dataPathPort ?? 4789,

@@ -1,4 +1,4 @@
-import { digestOf } from "../lib/pki/index.ts";
+import { getCertificateDigest } from "../lib/pki/index.ts";
 import { pause } from "../lib/platform/index.ts";
 import { KvorumError, messageOf } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
@@ -40,6 +40,6 @@ export function watchCaRotation(context: OrchestratorContext, term: Scope): void
  */
 function isRotationComplete({ cluster, nodes }: SwarmView): boolean {
   if (cluster?.rotation === undefined) return false;
-  const currentIssuer = digestOf(cluster.authority.certificate);
+  const currentIssuer = getCertificateDigest(cluster.authority.certificate);
   return [...nodes.entries()].every(([, { issuer }]) => issuer === undefined || issuer === currentIssuer);
 }

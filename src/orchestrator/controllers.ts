@@ -7,8 +7,8 @@ import { MAX_PLAN_CHANGES, PLAN_RETRY_MS } from "./limits.ts";
 import { getNextRunTime } from "./next-run.ts";
 import { NodeWatch } from "./node-watch.ts";
 import { type AgentView, type NetworkAllocator, NodePlanner, Planner } from "./plan/index.ts";
-import { TimeSlicer } from "./time-slicer.ts";
 import { TaskIds } from "./task-ids.ts";
+import { TimeSlicer } from "./time-slicer.ts";
 import { Waker } from "./waker.ts";
 
 /**

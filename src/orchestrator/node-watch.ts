@@ -3,7 +3,7 @@ import type { FrozenTree } from "../lib/util/cow-tree.ts";
 import type { NodeRow } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
 import type { SwarmView } from "../server/state/index.ts";
-import { MAX_MEMBER_PAUSE_MS, MEMBER_PAUSE_MS, MEMBER_PAUSE_FACTOR } from "./limits.ts";
+import { MAX_MEMBER_PAUSE_MS, MEMBER_PAUSE_FACTOR, MEMBER_PAUSE_MS } from "./limits.ts";
 
 /**
  * Tracks which nodes need replanning because their row or agent changed. Members are listed at most

@@ -2,7 +2,7 @@ import { KvorumError } from "../lib/util/errors.ts";
 import type { NodeDescription, NodeReport, NodeRow, TaskReport, TaskRow, TaskStatus } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { SwarmView } from "../server/state/index.ts";
-import { MAX_REPORTED_STATUSES, MAX_REPORT_ATTEMPTS, MAX_WAITING_REPORTS } from "./limits.ts";
+import { MAX_REPORT_ATTEMPTS, MAX_REPORTED_STATUSES, MAX_WAITING_REPORTS } from "./limits.ts";
 import { buildStatus, rank, statusCodeOf, withoutTimes } from "./plan/index.ts";
 
 interface Outcome {
@@ -35,7 +35,8 @@ export class Reports {
    * `too-many-requests`.
    */
   take(report: NodeReport): Promise<Outcome> {
-    if (this.#waiting.length >= MAX_WAITING_REPORTS) return Promise.reject(new KvorumError("too-many-requests", "Too many concurrent status reports; try again later"));
+    if (this.#waiting.length >= MAX_WAITING_REPORTS)
+      return Promise.reject(new KvorumError("too-many-requests", "Too many concurrent status reports; try again later"));
     return new Promise((settle, fail) => {
       this.#waiting.push({ report, settle, fail, tries: 0 });
       if (!this.#writing) void this.#write();
@@ -82,7 +83,8 @@ export class Reports {
       if (!toRetry.has(waiting)) waiting.settle({ known: view.nodes.get(waiting.report.nodeId) !== undefined });
       // Retrying is safe: statuses that were already written are skipped.
       else if (++waiting.tries < MAX_REPORT_ATTEMPTS) this.#waiting.push(waiting);
-      else waiting.fail(new KvorumError("unavailable", `Failed to write the report of node ${waiting.report.nodeId}: too many concurrent changes to its tasks`));
+      else
+        waiting.fail(new KvorumError("unavailable", `Failed to write the report of node ${waiting.report.nodeId}: too many concurrent changes to its tasks`));
     }
   }
 

@@ -2,7 +2,7 @@ import { pause } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import { newSwarmId, type TrafficChanges, type TrafficQuestion } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
-import { TRAFFIC_POLLER_IDLE_MS, TRAFFIC_ACK_TIMEOUT_MS } from "./limits.ts";
+import { TRAFFIC_ACK_TIMEOUT_MS, TRAFFIC_POLLER_IDLE_MS } from "./limits.ts";
 import { NodeAddressList } from "./node-addresses.ts";
 import { TrafficTable } from "./traffic-table.ts";
 
@@ -115,7 +115,10 @@ export class TrafficDirectory {
       [...this.#subscribers].every(([nodeId, subscriber]) => condition(subscriber) || this.#isDown(nodeId));
     const { clock } = this.#context.platform;
     if (clock.now() < this.#knownAt) await pause(clock, Math.min(waitMs, this.#knownAt - clock.now()));
-    const isAcknowledged = await this.#waitUntil(() => all(({ version: known }) => known >= version), { waitMs: Math.min(waitMs, TRAFFIC_ACK_TIMEOUT_MS), among: this.#tasks });
+    const isAcknowledged = await this.#waitUntil(() => all(({ version: known }) => known >= version), {
+      waitMs: Math.min(waitMs, TRAFFIC_ACK_TIMEOUT_MS),
+      among: this.#tasks,
+    });
     return (await this.#waitUntil(() => all(({ busy }) => !busy.has(taskId)), { waitMs, among: this.#tasks })) && isAcknowledged;
   }
 

@@ -172,7 +172,15 @@ function toBackend(view: SwarmView, task: TaskRow | undefined): TrafficTask | un
   const node = task === undefined ? undefined : view.nodes.get(task.nodeId);
   if (task === undefined || !isRoutable(task) || node === undefined || node.status.state === "down" || isOnLostEngine(task, node)) return undefined;
   const { ports } = task.status;
-  return { id: task.id, name: taskName(task), hostname: expandHostname(task, node), nodeId: node.id, host: node.status.address, ports, networks: task.networks };
+  return {
+    id: task.id,
+    name: taskName(task),
+    hostname: expandHostname(task, node),
+    nodeId: node.id,
+    host: node.status.address,
+    ports,
+    networks: task.networks,
+  };
 }
 
 /** Returns whether a task should receive traffic. A task is `running` only while it is healthy. */

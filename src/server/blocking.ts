@@ -4,7 +4,7 @@ import { KvorumError } from "../lib/util/errors.ts";
 import { Later } from "../lib/util/later.ts";
 import type { ReadOptions } from "../model/index.ts";
 import { cancelled, type OnCancel } from "./cancel.ts";
-import { MAX_BLOCKING_QUERIES, WAIT_JITTER_DIVISOR, WAKES_PER_CLOCK_CHECK, WAKE_SLICE_MS } from "./limits.ts";
+import { MAX_BLOCKING_QUERIES, WAIT_JITTER_DIVISOR, WAKE_SLICE_MS, WAKES_PER_CLOCK_CHECK } from "./limits.ts";
 import type { LockHandover, LockWait } from "./lock-handover.ts";
 import { type Indexed, WatchSet } from "./state/index.ts";
 
@@ -107,7 +107,8 @@ export class BlockingQueries {
    */
   wait<T>(query: BlockingQuery<T>): Later<Indexed<T>> {
     if (this.#closed) throw new KvorumError("unavailable", "Server is closing");
-    if (this.#waiters.size >= MAX_BLOCKING_QUERIES) throw new KvorumError("too-many-requests", `Too many blocking queries: ${MAX_BLOCKING_QUERIES} are waiting`);
+    if (this.#waiters.size >= MAX_BLOCKING_QUERIES)
+      throw new KvorumError("too-many-requests", `Too many blocking queries: ${MAX_BLOCKING_QUERIES} are waiting`);
     const result = new Later<Indexed<T>>();
     const watch = new WatchSet();
     const first = query.read(watch);
@@ -179,7 +180,8 @@ export class BlockingQueries {
     const result = tryRead(() => waiter.read(watch));
     if (result instanceof KvorumError) return this.#settle(waiter, result);
     const isReplaced = result.index < waiter.began || waiter.generation !== this.#options.generation();
-    const isDeferred = !isReplaced && waiter.lock !== undefined && this.#options.locks.deferNotification(waiter.lock, result.value, () => this.#settle(waiter, undefined));
+    const isDeferred =
+      !isReplaced && waiter.lock !== undefined && this.#options.locks.deferNotification(waiter.lock, result.value, () => this.#settle(waiter, undefined));
     if (isReplaced || (result.index > waiter.minIndex && !isDeferred)) this.#settle(waiter, result);
     else this.#arm(waiter, watch);
   }

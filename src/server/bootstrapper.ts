@@ -2,8 +2,8 @@ import { Recurring } from "../lib/platform/index.ts";
 import { messageOf } from "../lib/util/errors.ts";
 import { Scope } from "../lib/util/scope.ts";
 import type { ServerContext } from "./context.ts";
-import { BOOTSTRAP_POLL_MS, BOOTSTRAP_PROMISE_TTL_MS } from "./limits.ts";
 import type { Member } from "./interfaces.ts";
+import { BOOTSTRAP_POLL_MS, BOOTSTRAP_PROMISE_TTL_MS } from "./limits.ts";
 
 /**
  * Implements `bootstrap_expect`. Bootstraps a cluster once the gossip pool has the expected number

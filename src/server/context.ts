@@ -3,18 +3,18 @@ import type { Rpc } from "../cluster/rpc/index.ts";
 import type { Logger, Platform } from "../lib/platform/index.ts";
 import { type ErrorCode, KvorumError } from "../lib/util/errors.ts";
 import type { Access } from "./access/access.ts";
+import type { AuthMethodService } from "./auth-method-service.ts";
 import type { BootstrapPromises } from "./bootstrap-promises.ts";
 import type { Journal } from "./event-log/index.ts";
+import type { GossipPoolService, ServerSettings } from "./interfaces.ts";
 import type { Leadership } from "./leadership.ts";
 import type { LockAttempts } from "./lock-attempts.ts";
 import type { LockDelays } from "./lock-delays.ts";
 import type { LockHandover } from "./lock-handover.ts";
 import type { LogVersions } from "./log-versions.ts";
-import type { AuthMethodService } from "./auth-method-service.ts";
 import type { Members } from "./members.ts";
 import type { ServerMetrics } from "./metrics.ts";
-import type { GossipPoolService, ServerSettings } from "./interfaces.ts";
-import { type CommandBodies, type CommandType, dependsOnVersion, encodeCommand, type CommandResults, type StateStore } from "./state/index.ts";
+import { type CommandBodies, type CommandResults, type CommandType, dependsOnVersion, encodeCommand, type StateStore } from "./state/index.ts";
 
 /** Dependencies shared by a server's endpoints and leader loops. */
 export interface ServerContext {

@@ -4,7 +4,7 @@ import { type ErrorCode, KvorumError, NoLeaderError } from "../lib/util/errors.t
 import type { NodeId } from "../lib/util/ids.ts";
 import { CallCancellation, cancelled } from "./cancel.ts";
 import type { Leadership } from "./leadership.ts";
-import { LEADER_CHANGE_GRACE_MS, FORWARD_RETRY_DELAY_MS } from "./limits.ts";
+import { FORWARD_RETRY_DELAY_MS, LEADER_CHANGE_GRACE_MS } from "./limits.ts";
 
 /** Errors that guarantee that the call had no effect, so any call may be retried. */
 const RETRYABLE_CODES = new Set<ErrorCode>(["no-leader", "not-leader", "unavailable"]);

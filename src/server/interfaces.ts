@@ -4,7 +4,7 @@ import type { Platform } from "../lib/platform/index.ts";
 import type { NodeId } from "../lib/util/ids.ts";
 import type { AutopilotConfig, Backend, DatacenterCoordinates, Happening, KeyringAnswer, RequestOf } from "../model/index.ts";
 import type { AccessSettings } from "./access/tokens.ts";
-import type { AutoConfigAuthRules, AuthMethodService } from "./auth-method-service.ts";
+import type { AuthMethodService, AutoConfigAuthRules } from "./auth-method-service.ts";
 import type { Member } from "./member.ts";
 import type { OrchestratorFactory } from "./orchestrator-service.ts";
 import type { StateHub } from "./state-hub.ts";

@@ -2,8 +2,8 @@ import { unreachable } from "../lib/util/assert.ts";
 import type { Happening, JournalPage, RequestOf } from "../model/index.ts";
 import type { ServerContext } from "./context.ts";
 import { Journal } from "./event-log/index.ts";
-import { JOURNAL_BATCH_DELAY_MS, MAX_JOURNAL_WAIT_MS } from "./limits.ts";
 import type { ServerOptions } from "./interfaces.ts";
+import { JOURNAL_BATCH_DELAY_MS, MAX_JOURNAL_WAIT_MS } from "./limits.ts";
 
 /** Creates an empty journal for this run of the server. */
 export function createServerJournal({ settings, platform: { clock } }: Pick<ServerOptions, "settings" | "platform">): Journal {

@@ -1,8 +1,8 @@
 import type { SwarmChange, TaskReport } from "../model/index.ts";
-import { unwrapOutcome, propose, type ServerContext } from "./context.ts";
+import { propose, type ServerContext, unwrapOutcome } from "./context.ts";
+import type { MemberSource } from "./interfaces.ts";
 import { UNRESPONSIVE_SERVER_MS } from "./limits.ts";
 import type { OrchestratorContext } from "./orchestrator-service.ts";
-import type { MemberSource } from "./interfaces.ts";
 import { LostMemberDetector } from "./presumed-lost.ts";
 import { type SwarmView, WatchSet } from "./state/index.ts";
 

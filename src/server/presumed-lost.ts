@@ -1,7 +1,7 @@
 import type { Clock } from "../lib/platform/index.ts";
 import { perObject } from "../lib/util/per-object.ts";
-import { PRESUMED_LOST_ACCUSERS, PRESUMED_LOST_MS, SUSPICION_POLL_MS } from "./limits.ts";
 import type { Member, MemberSource } from "./interfaces.ts";
+import { PRESUMED_LOST_ACCUSERS, PRESUMED_LOST_MS, SUSPICION_POLL_MS } from "./limits.ts";
 
 const asFailed = perObject((member: Member): Member => ({ ...member, status: "failed" }));
 

@@ -1,8 +1,8 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
 import type { Clock } from "../lib/platform/index.ts";
 import { consulVersion } from "../model/index.ts";
-import type { Leadership } from "./leadership.ts";
 import type { Member } from "./interfaces.ts";
+import type { Leadership } from "./leadership.ts";
 import type { StateStore } from "./state/index.ts";
 
 /**
@@ -40,7 +40,12 @@ export class RaftMembers {
     }
     const contact = new Map(status.peers.map((peer) => [peer.id, peer.lastContactMs]));
     return status.configuration.servers.map((server) => {
-      const silentMs = server.id === status.id ? 0 : this.#leadership.isLeader ? this.#timeSinceContact(contact.get(server.id)) : this.#timeSinceContactFromCatalog(server.name);
+      const silentMs =
+        server.id === status.id
+          ? 0
+          : this.#leadership.isLeader
+            ? this.#timeSinceContact(contact.get(server.id))
+            : this.#timeSinceContactFromCatalog(server.name);
       const failedForMs = Math.max(0, silentMs - this.#failedAfterMs);
       const condition = silentMs > this.#failedAfterMs ? "failed" : "alive";
       const { id, name, address } = server;

@@ -11,7 +11,7 @@ import type { Requester } from "./access/gate.ts";
 import type { BlockingQueries, WaitBasis } from "./blocking.ts";
 import { CallCancellation, type OnCancel } from "./cancel.ts";
 import { READ_HANDLERS, type ReadMethodName, type ValueOf } from "./endpoints/reads.ts";
-import { supportsSelection, compileSelection } from "./endpoints/select.ts";
+import { compileSelection, supportsSelection } from "./endpoints/select.ts";
 import type { Forwarder } from "./forward.ts";
 import type { Leadership } from "./leadership.ts";
 import { MAX_QUERY_WAIT_MS } from "./limits.ts";
@@ -113,7 +113,8 @@ export class ReadRouter {
     found: (watch?: WatchSet, requester?: Requester) => Indexed<ValueOf<M>>,
   ): (watch?: WatchSet) => Indexed<ValueOf<M>> {
     const { access } = this.#deps;
-    const select = (read: typeof found): typeof found => (supportsSelection(method) ? withSelection(read, () => compileSelection(method, request, this.#filters)) : read);
+    const select = (read: typeof found): typeof found =>
+      supportsSelection(method) ? withSelection(read, () => compileSelection(method, request, this.#filters)) : read;
     if (method !== "Health.Instances") return access.guard(method, request, this.#shared.share({ method, request, options }, select(found)));
     const { nodeMeta } = request as RequestOf<"Health.Instances">;
     const all = this.#shared.share({ method, request: { nodeMeta }, options: { ...options, filter: "" } }, found);
@@ -164,7 +165,11 @@ export class ReadRouter {
     if (options.minIndex === 0) return options;
     const wanted = options.maxWaitMs === 0 ? this.#deps.blocking.defaultWaitMs : Math.min(MAX_QUERY_WAIT_MS, options.maxWaitMs);
     // Use at least 1 ms, because 0 selects the default wait.
-    return { ...options, consistency: options.consistency === "stale" ? "default" : options.consistency, maxWaitMs: Math.max(1, Math.ceil(wanted - elapsedMs)) };
+    return {
+      ...options,
+      consistency: options.consistency === "stale" ? "default" : options.consistency,
+      maxWaitMs: Math.max(1, Math.ceil(wanted - elapsedMs)),
+    };
   }
 
   async #readAsLeader<M extends ReadMethodName>(call: RoutedRead<M>, options: ReadOptions, onCancel: OnCancel): Promise<Read<ValueOf<M>>> {

@@ -4,34 +4,42 @@ import { Scope } from "../lib/util/scope.ts";
 import { type Backend, METHODS, type MethodName, type RequestOf, type ResponseOf, type Streams } from "../model/index.ts";
 import { Access } from "./access/access.ts";
 import { NO_ACCESS_CONTROL } from "./access/tokens.ts";
-import { getRequestConsistency, getRequestDatacenter } from "./request-options.ts";
+import { NO_AUTH_METHODS } from "./auth-method-service.ts";
 import { BlockingQueries } from "./blocking.ts";
 import { BootstrapPromises } from "./bootstrap-promises.ts";
+import { ClusterBootstrapper } from "./bootstrapper.ts";
 import { CallCancellation, type OnCancel } from "./cancel.ts";
 import { onContactLost } from "./contact-lost.ts";
-import { PeerDialer } from "./peer-dialer.ts";
 import type { ServerContext } from "./context.ts";
 import { createNoopPools } from "./endpoints/pools.ts";
 import { PreparedQueryExecutor } from "./endpoints/query-execute.ts";
 import { isRead } from "./endpoints/reads.ts";
 import { SnapshotEndpoint } from "./endpoints/snapshot.ts";
-import { isLocalMethod, type LeaderEndpoint, type LeaderMethodName, type LeaderDeps, LOCAL_HANDLERS, type LocalMethodName, LEADER_HANDLERS } from "./endpoints/table.ts";
+import {
+  isLocalMethod,
+  LEADER_HANDLERS,
+  type LeaderDeps,
+  type LeaderEndpoint,
+  type LeaderMethodName,
+  LOCAL_HANDLERS,
+  type LocalMethodName,
+} from "./endpoints/table.ts";
 import { Forwarder } from "./forward.ts";
-import { ClusterBootstrapper } from "./bootstrapper.ts";
-import { recordJournalEvents, createServerJournal } from "./journal.ts";
+import type { DatacenterRouter, Member, ServerOptions } from "./interfaces.ts";
+import { createServerJournal, recordJournalEvents } from "./journal.ts";
 import { startLeaderTasks } from "./leader/start.ts";
 import { Leadership } from "./leadership.ts";
-import { type LocalReads, createLocalReads } from "./local-reads.ts";
+import { createLocalReads, type LocalReads } from "./local-reads.ts";
 import { LockAttempts } from "./lock-attempts.ts";
 import { LockHandover } from "./lock-handover.ts";
 import { LogVersions } from "./log-versions.ts";
-import { NO_AUTH_METHODS } from "./auth-method-service.ts";
 import { Members } from "./members.ts";
 import { createServerMetrics } from "./metrics.ts";
 import { normalizeUuids } from "./normalize-uuids.ts";
-import type { DatacenterRouter, Member, ServerOptions } from "./interfaces.ts";
+import { PeerDialer } from "./peer-dialer.ts";
 import { RaftMembers } from "./raft-members.ts";
 import { ReadRouter } from "./reads.ts";
+import { getRequestConsistency, getRequestDatacenter } from "./request-options.ts";
 
 /** A server, which handles each RPC method locally or forwards it to the leader. */
 export interface Server extends AsyncDisposable {

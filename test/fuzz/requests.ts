@@ -7,11 +7,11 @@ import { ROUTES } from "../../src/api/consul/routes/index.ts";
 import { RouteTable } from "../../src/api/consul/table.ts";
 import { jsonIn } from "../../src/api/docker/body.ts";
 import { targetOf } from "../../src/api/docker/target.ts";
-import { FrameReader, encodeDockerFrame, stripFrameHeaders } from "../../src/lib/docker-client/index.ts";
+import { encodeDockerFrame, FrameReader, stripFrameHeaders } from "../../src/lib/docker-client/index.ts";
 import { KvorumError } from "../../src/lib/util/errors.ts";
 import { decodeCheckDefinition, decodeServiceDefinition, encodeCheckDefinition, encodeServiceDefinition } from "../../src/model/index.ts";
-import { serviceSpec } from "../../src/orchestrator/control/shapes/service.ts";
 import { readBody } from "../../src/orchestrator/control/shapes/go-schema.ts";
+import { serviceSpec } from "../../src/orchestrator/control/shapes/service.ts";
 import type { FuzzTarget } from "./fuzz.ts";
 import { same, unlessRefused } from "./refusals.ts";
 

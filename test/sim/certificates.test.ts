@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { describe, it } from "node:test";
-import { keepRenewed } from "../../src/daemon/lifecycle/identity.ts";
+import { runIdentityRenewal } from "../../src/daemon/lifecycle/identity.ts";
 import type { AgentIdentity } from "../../src/daemon/roles/agent-security.ts";
 import { swarmGraceMs } from "../../src/daemon/roles/certificate-expiry.ts";
-import { certificateSigner } from "../../src/daemon/roles/certificate-signer.ts";
-import { createAuthority, createRequest, isOver } from "../../src/lib/pki/index.ts";
+import { createCertificateSigner } from "../../src/daemon/roles/certificate-signer.ts";
+import { createCa, createCsr, isCertificateExpired } from "../../src/lib/pki/index.ts";
 import { KvorumError } from "../../src/lib/util/errors.ts";
 import type { SwarmView } from "../../src/server/state/index.ts";
 import { SimProcess } from "./engine/process.ts";
@@ -15,8 +15,8 @@ import { simLog } from "./ports/log.ts";
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 3_600_000;
-const authority = await createAuthority("swarm-ca", Date.UTC(2029, 0));
-const { request, key } = await createRequest();
+const authority = await createCa("swarm-ca", Date.UTC(2029, 0));
+const { request, key } = await createCsr();
 
 /** A worker and the manager that signs for it. */
 class CertificateWorld {
@@ -43,12 +43,12 @@ class CertificateWorld {
       return signed;
     };
     const options = { identity: () => world.#identity, renew, clock: worker, logger: simLog(scheduler, worker).logger };
-    keepRenewed(options, new AbortController().signal).catch((error: unknown) => scheduler.fail("renewal", String(error)));
+    runIdentityRenewal(options, new AbortController().signal).catch((error: unknown) => scheduler.fail("renewal", String(error)));
     return world;
   }
 
   get isExpired(): boolean {
-    return isOver(this.#identity?.certificate ?? "", this.worker.wall());
+    return isCertificateExpired(this.#identity?.certificate ?? "", this.worker.wall());
   }
 
   async run(ms: number): Promise<void> {
@@ -64,7 +64,7 @@ class CertificateWorld {
     if (!this.isManagerUp) throw new KvorumError("unavailable", "No server is known");
     const cluster = { id: "c", authority, spec: { CAConfig: { NodeCertExpiry: this.lifeMs * 1e6 } } };
     const nodes = new Map([["n", { agentId: "a", spec: { Role: "worker" } }]]);
-    const sign = certificateSigner({
+    const sign = createCertificateSigner({
       view: () => ({ cluster, nodes }) as unknown as SwarmView,
       clock: this.worker,
       datacenter: "dc1",

@@ -1,9 +1,9 @@
-import type { Driver, TaskRuntimeInfo, Registrations } from "../../../src/agent/tasks/interfaces.ts";
+import type { Driver, Registrations, TaskRuntimeInfo } from "../../../src/agent/tasks/interfaces.ts";
 import { Reporter } from "../../../src/agent/tasks/reporter.ts";
 import { TaskManager } from "../../../src/agent/tasks/tasks.ts";
 import { Rpc } from "../../../src/cluster/rpc/index.ts";
-import { AssignedWork } from "../../../src/daemon/lifecycle/assigned-work.ts";
-import { report } from "../../../src/daemon/lifecycle/node-calls.ts";
+import { AssignmentWatcher } from "../../../src/daemon/lifecycle/assignment-watcher.ts";
+import { sendNodeReport } from "../../../src/daemon/lifecycle/node-calls.ts";
 import { RemoteBackend } from "../../../src/daemon/roles/remote-backend.ts";
 import { type KnownServer, ServerList } from "../../../src/daemon/roles/server-list.ts";
 import type { Platform } from "../../../src/lib/platform/index.ts";
@@ -49,13 +49,13 @@ export class CrowdAgent {
     const nobody = (): Error & never => {
       throw new Error("there is always a server");
     };
-    const backend = new RemoteBackend({ rpc, servers: list, platform, datacenter: "dc1", holdMs: 60_000, defaultWaitMs: 300_000, nobody });
+    const backend = new RemoteBackend({ rpc, servers: list, platform, datacenter: "dc1", holdMs: 60_000, defaultWaitMs: 300_000, noServersError: nobody });
     const admission = { secret, agentName: name, agentId: id, address: host, managerAddress: "", availability: "active" } as const;
     const { nodeId } = await insist(() => backend.call("Swarm.Admit", { admission, options: WRITE }));
-    const work = new AssignedWork({ backend, clock: platform.clock, nodeId, signal: this.#scope.signal });
+    const work = new AssignmentWatcher({ backend, clock: platform.clock, nodeId, signal: this.#scope.signal });
     const port = {
       assignments: (minIndex: number, signal: AbortSignal) => work.read(minIndex, signal),
-      report: (told: Parameters<typeof report>[1]) => report(backend, told),
+      report: (told: Parameters<typeof sendNodeReport>[1]) => sendNodeReport(backend, told),
     };
     const common = { clock: platform.clock, logger: platform.log.logger, port };
     const reporter = new Reporter({ ...common, nodeId, signal: this.#scope.signal });

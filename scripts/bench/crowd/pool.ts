@@ -3,7 +3,7 @@ import { connect } from "node:net";
 import { BroadcastQueue } from "../../../src/cluster/gossip/core/broadcasts.ts";
 import type { Address, DatagramMessage, IndirectPing, Ping, PushPull, PushPullNode, StreamMessage } from "../../../src/cluster/gossip/core/index.ts";
 import { expectedConfirmations, LAN } from "../../../src/cluster/gossip/core/timing.ts";
-import { toGossipAddress, addressText } from "../../../src/cluster/gossip/ip.ts";
+import { addressText, toGossipAddress } from "../../../src/cluster/gossip/ip.ts";
 import type { GossipTransportDeps } from "../../../src/cluster/gossip/streams.ts";
 import { Transport } from "../../../src/cluster/gossip/transport.ts";
 import { encodeStream } from "../../../src/cluster/gossip/wire/envelope.ts";

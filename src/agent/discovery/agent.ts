@@ -3,7 +3,7 @@ import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { Slots } from "../../lib/util/slots.ts";
-import { checkRow, FilterCache, FilterError, FilterSyntaxError, type FilterType, serviceRow, type FilterPredicate } from "../../model/filter/index.ts";
+import { checkRow, FilterCache, FilterError, type FilterPredicate, FilterSyntaxError, type FilterType, serviceRow } from "../../model/filter/index.ts";
 import {
   type Check,
   type CheckDefinition,
@@ -17,21 +17,21 @@ import {
 } from "../../model/index.ts";
 import { AntiEntropy, type SyncState } from "./anti-entropy.ts";
 import { CheckRuns } from "./check-runs.ts";
-import type { Finding } from "./checks/types.ts";
+import type { CheckResult } from "./checks/types.ts";
 import { contentHash } from "./content-hash.ts";
-import type { DefinitionFault } from "./definition-fault.ts";
-import { CHECK_PATIENCE_MS, FULL_SYNC_INTERVAL_MS, NETWORK_CHECKS_AT_ONCE, PROGRAM_CHECKS_AT_ONCE } from "./limits.ts";
+import type { DefinitionFailure } from "./definition-errors.ts";
+import { CHECK_SLOT_HOLD_MS, FULL_SYNC_INTERVAL_MS, NETWORK_CHECK_CONCURRENCY, SCRIPT_CHECK_CONCURRENCY } from "./limits.ts";
 import { LocalState } from "./local-state.ts";
 import { Maintenance, type MaintenanceRequest } from "./maintenance.ts";
-import type { Definitions, LocalAgentOptions } from "./options.ts";
+import type { ConfiguredDefinitions, LocalAgentOptions } from "./options.ts";
 import { Reaper } from "./reaper.ts";
 import { Registrar } from "./registrar.ts";
 import { RegistrationFiles } from "./registration-files.ts";
 import { TtlReports } from "./ttl-reports.ts";
 
-const FILTER_FAULT = "Failed to create boolean expression evaluator: ";
+const FILTER_ERROR_PREFIX = "Failed to create boolean expression evaluator: ";
 
-/** What an agent knows and does about its own node: services, checks, and that the catalog follows. Consul docs, agent. */
+/** Manages the local node's services and health checks, and keeps the catalog in sync with them. */
 export class LocalAgent implements AsyncDisposable {
   readonly #scope: Scope;
   readonly #local: LocalState;
@@ -63,8 +63,8 @@ export class LocalAgent implements AsyncDisposable {
       local,
       backend,
       nodeName: node.node,
-      networkSlots: new Slots({ count: NETWORK_CHECKS_AT_ONCE, patienceMs: CHECK_PATIENCE_MS, clock: platform.clock }),
-      programSlots: new Slots({ count: PROGRAM_CHECKS_AT_ONCE, patienceMs: CHECK_PATIENCE_MS, clock: platform.clock }),
+      networkSlots: new Slots({ count: NETWORK_CHECK_CONCURRENCY, patienceMs: CHECK_SLOT_HOLD_MS, clock: platform.clock }),
+      programSlots: new Slots({ count: SCRIPT_CHECK_CONCURRENCY, patienceMs: CHECK_SLOT_HOLD_MS, clock: platform.clock }),
       dockerHost: options.dockerHost ?? "",
     };
     this.#runs = this.#scope.use(new CheckRuns(dependencies, { outputMaxBytes: settings.checkOutputMaxBytes, deregisterMinMs: settings.deregisterMinMs }));
@@ -91,7 +91,7 @@ export class LocalAgent implements AsyncDisposable {
         members: options.members,
         intervalMs: settings.fullSyncIntervalMs > 0 ? settings.fullSyncIntervalMs : FULL_SYNC_INTERVAL_MS,
         serviceToken: options.serviceToken ?? (() => ""),
-        drop: (what) => this.#drop(what),
+        drop: (target) => this.#drop(target),
       }),
     );
     const deregister = (id: string): Promise<void> => this.#registrar.deregisterService(id);
@@ -99,10 +99,13 @@ export class LocalAgent implements AsyncDisposable {
     this.#local = local;
   }
 
-  /** Loads what the configuration says and what was registered before, then begins to bring the catalog in step. Rejects with `config` for what ends Consul's start. */
+  /**
+   * Loads the configured and persisted registrations, then starts anti-entropy. Rejects with
+   * `config` for definition errors that are also fatal in Consul.
+   */
   static async start(options: LocalAgentOptions): Promise<LocalAgent> {
     const agent = new LocalAgent(options);
-    const fatal = (await agent.configure(options.definitions)).find(({ endsStart }) => endsStart);
+    const fatal = (await agent.configure(options.definitions)).find(({ isFatal: endsStart }) => endsStart);
     if (fatal !== undefined) {
       await agent[Symbol.asyncDispose]();
       throw new KvorumError("config", fatal.message);
@@ -112,29 +115,38 @@ export class LocalAgent implements AsyncDisposable {
     return agent;
   }
 
-  /** Takes the definitions of a configuration in place of those before. What is at fault there is told in the log and passed over; gives those faults. */
-  async configure({ services, checks }: Definitions): Promise<readonly DefinitionFault[]> {
-    const faults: DefinitionFault[] = [];
+  /**
+   * Replaces the definitions from the previous configuration. Logs and skips invalid definitions,
+   * and returns their errors.
+   */
+  async configure({ services, checks }: ConfiguredDefinitions): Promise<readonly DefinitionFailure[]> {
+    const errors: DefinitionFailure[] = [];
     const decoded = {
-      services: decodeAll<ServiceDefinition>(services, (each) => decodeServiceDefinition(definitionJson(each, "service")), faults),
-      checks: decodeAll<CheckDefinition>(checks, (each) => decodeCheckDefinition(definitionJson(each, "check")), faults),
+      services: decodeAll<ServiceDefinition>(services, (each) => decodeServiceDefinition(definitionJson(each, "service")), errors),
+      checks: decodeAll<CheckDefinition>(checks, (each) => decodeCheckDefinition(definitionJson(each, "check")), errors),
     };
-    faults.push(...(await this.#registrar.configure(decoded.services, decoded.checks)));
-    for (const fault of faults) this.#logger.error("Ignoring a definition from the configuration", { error: fault.message });
-    return faults;
+    errors.push(...(await this.#registrar.configure(decoded.services, decoded.checks)));
+    for (const fault of errors) this.#logger.error("Ignoring a definition from the configuration", { error: fault.message });
+    return errors;
   }
 
-  /** What a reload changes besides: the node's metadata, which the catalog follows, and whether outputs are kept. */
-  describe({ meta, discardCheckOutput }: { readonly meta: Readonly<Record<string, string>>; readonly discardCheckOutput: boolean }): void {
+  /**
+   * Applies the reloadable node settings: the node metadata, which is synced to the catalog, and
+   * whether to discard check output.
+   */
+  updateNodeSettings({ meta, discardCheckOutput }: { readonly meta: Readonly<Record<string, string>>; readonly discardCheckOutput: boolean }): void {
     this.#local.discardOutput = discardCheckOutput;
-    this.#sync.describe(meta);
+    this.#sync.updateMeta(meta);
   }
 
-  /** Those that meet a filter expression; empty: all. Throws `internal` with Consul's words when it is at fault. */
+  /**
+   * Returns the services that match a filter expression, or all of them if it is empty. Throws
+   * `internal` with Consul's message if the filter is invalid.
+   */
   services(filter = ""): readonly LocalService[] {
-    const test = this.#filter(filter, serviceRow);
+    const test = this.#compileFilter(filter, serviceRow);
     const all = this.#local.services();
-    return test === undefined ? all : all.filter((service) => test(indexed(service)));
+    return test === undefined ? all : all.filter((service) => test(withZeroIndexes(service)));
   }
 
   service(id: string): { readonly service: LocalService; readonly hash: string } | undefined {
@@ -144,22 +156,25 @@ export class LocalAgent implements AsyncDisposable {
 
   checks(filter = ""): readonly LocalCheck[] {
     const all = this.#local.checks();
-    const test = this.#filterOfChecks(filter, all.length > 0);
-    return test === undefined ? all : all.filter((check) => test(indexed(check)));
+    const test = this.#compileCheckFilter(filter, all.length > 0);
+    return test === undefined ? all : all.filter((check) => test(withZeroIndexes(check)));
   }
 
-  /** What the health of an instance rests on: its own checks and those of the node. */
+  /** Returns the checks that determine a service instance's health: its own and the node's. */
   checksOf(serviceId: string): readonly LocalCheck[] {
     return this.#local.checks().filter((check) => check.serviceId === serviceId || check.serviceId === "");
   }
 
-  /** The last changes of a check's status, oldest first; `undefined`: no such check. */
+  /**
+   * Returns a check's recent status changes, oldest first, or `undefined` if the check does not
+   * exist.
+   */
   transitions(checkId: string): readonly CheckTransition[] | undefined {
     return this.#local.checkEntry(checkId)?.transitions;
   }
 
-  registerService(definition: ServiceDefinition, how: { readonly replaceExistingChecks: boolean; readonly isTask?: boolean }): Promise<void> {
-    return this.#registrar.registerService(definition, { source: "remote", ...how });
+  registerService(definition: ServiceDefinition, options: { readonly replaceExistingChecks: boolean; readonly isTask?: boolean }): Promise<void> {
+    return this.#registrar.registerService(definition, { source: "remote", ...options });
   }
 
   /** Reports whether the task runner registered a service; `undefined` if that was not recorded. */
@@ -179,7 +194,7 @@ export class LocalAgent implements AsyncDisposable {
     return this.#registrar.deregisterCheck(id);
   }
 
-  report(checkId: string, status: Finding["status"], text: string): Promise<void> {
+  report(checkId: string, status: CheckResult["status"], text: string): Promise<void> {
     return this.#registrar.report(checkId, status, text);
   }
 
@@ -191,17 +206,20 @@ export class LocalAgent implements AsyncDisposable {
     return this.#maintenance.node(request);
   }
 
-  /** Somebody says that this was taken out of the catalog (a check, where the service's id is empty): whether that concerns what is here, the catalog knows. */
-  doubt(what: { readonly serviceId: string; readonly checkId: string }): void {
-    this.#local.doubt(what);
+  /**
+   * Handles a report that a service (or a check, if `serviceId` is empty) was removed from the
+   * catalog. The next sync determines whether the removal applies to the local registration.
+   */
+  verifyRemoval(target: { readonly serviceId: string; readonly checkId: string }): void {
+    this.#local.verifyRemoval(target);
   }
 
-  /** A server has come, or a leader was elected. */
+  /** Schedules a full sync because a server joined or a leader was elected. */
   serverUp(): void {
     this.#sync.serverUp();
   }
 
-  /** Calls once when this service is changed or removed. */
+  /** Calls `run` once when the service is changed or removed. */
   onService(id: string, run: () => void): Disposable {
     return this.#local.onService(id, run);
   }
@@ -210,21 +228,24 @@ export class LocalAgent implements AsyncDisposable {
     return this.#sync.state;
   }
 
-  /** How much there is of what, as `info` shows it. */
+  /** The service and check counts that `info` reports. */
   get counts(): { readonly services: number; readonly checks: number; readonly ttls: number; readonly monitors: number } {
     return { services: this.services().length, checks: this.checks().length, ...this.#runs.counts };
   }
 
-  /** Somebody took this out of the catalog for good: it goes here as well, with its files, and is nothing that the catalog would have to be rid of. */
+  /**
+   * Deregisters a service or check that was permanently removed from the catalog, and deletes its
+   * files. No deregistration is sent to the catalog.
+   */
   async #drop({ serviceId, checkId }: { readonly serviceId: string; readonly checkId: string }): Promise<void> {
-    this.#logger.info("Deregistered: it was removed from the catalog", { service: serviceId, check: checkId });
+    this.#logger.info("Deregistered locally after removal from the catalog", { service: serviceId, check: checkId });
     const gone = serviceId === "" ? this.#registrar.deregisterCheck(checkId) : this.#registrar.deregisterService(serviceId);
     if (serviceId === "") this.#local.checkRemoved(checkId);
     else this.#local.serviceRemoved(serviceId);
     await gone;
   }
 
-  #filter<T>(expression: string, kind: FilterType<T>): FilterPredicate<T> | undefined {
+  #compileFilter<T>(expression: string, kind: FilterType<T>): FilterPredicate<T> | undefined {
     try {
       return this.#filters.get(expression, kind);
     } catch (error) {
@@ -233,14 +254,17 @@ export class LocalAgent implements AsyncDisposable {
     }
   }
 
-  /** Consul 1.8.7 finds only here what does not fit while it looks at the checks: where there are none nothing is wrong, and its message is shorter. */
-  #filterOfChecks(expression: string, any: boolean): FilterPredicate<Check> | undefined {
+  /**
+   * Compiles a check filter. Consul 1.8.7 detects non-syntax errors only during evaluation, so they
+   * are ignored if there are no checks and have a shorter message otherwise.
+   */
+  #compileCheckFilter(expression: string, any: boolean): FilterPredicate<Check> | undefined {
     try {
       return this.#filters.get(expression, checkRow);
     } catch (error) {
       if (!(error instanceof FilterError)) throw error;
       if (error instanceof FilterSyntaxError) throw new KvorumError("internal", error.message, { cause: error });
-      if (any) throw new KvorumError("internal", error.message.replace(FILTER_FAULT, ""), { cause: error });
+      if (any) throw new KvorumError("internal", error.message.replace(FILTER_ERROR_PREFIX, ""), { cause: error });
       return undefined;
     }
   }
@@ -250,17 +274,17 @@ export class LocalAgent implements AsyncDisposable {
   }
 }
 
-/** Rows of filters have the catalog's indexes, which nothing here has. */
-function indexed<T extends object>(row: T): T & { readonly createIndex: number; readonly modifyIndex: number } {
+/** Adds zero Raft indexes, which filters expect but local entries do not have. */
+function withZeroIndexes<T extends object>(row: T): T & { readonly createIndex: number; readonly modifyIndex: number } {
   return { ...row, createIndex: 0, modifyIndex: 0 };
 }
 
-function decodeAll<T>(given: readonly JsonValue[], decode: (value: JsonValue) => T, faults: DefinitionFault[]): readonly T[] {
-  return given.flatMap((each) => {
+function decodeAll<T>(inputs: readonly JsonValue[], decode: (value: JsonValue) => T, errors: DefinitionFailure[]): readonly T[] {
+  return inputs.flatMap((each) => {
     try {
       return [decode(each)];
     } catch (error) {
-      faults.push({ message: messageOf(error), endsStart: false });
+      errors.push({ message: messageOf(error), isFatal: false });
       return [];
     }
   });

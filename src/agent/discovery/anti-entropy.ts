@@ -4,39 +4,44 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/later.ts";
 import type { Backend, LocalCheck, ReadOptions, Removed } from "../../model/index.ts";
-import { noteDifferences, type OwnNode, sameNode } from "./difference.ts";
-import { heedsOf, mayBeDone, NOTHING_REMOVED } from "./heeds.ts";
+import { type LocalNodeInfo, markDifferences, sameNode } from "./catalog-diff.ts";
 import {
+  CATALOG_SYNC_CONCURRENCY,
   FULL_SYNC_SCALE_FROM_NODES,
   RETRY_FULL_SYNC_MS,
-  RETRY_NOBODY_MS,
-  SERVER_UP_AGAIN_MS,
+  RETRY_NO_SERVER_MS,
   SERVER_UP_MEMBER_MS,
+  SERVER_UP_RESYNC_MS,
   SERVER_UP_SPLAY_MS,
-  SYNCS_AT_ONCE,
 } from "./limits.ts";
 import type { CheckEntry, LocalState, ServiceEntry } from "./local-state.ts";
+import { buildRemovalCutoffs, mayHaveBeenApplied, NOTHING_REMOVED } from "./removal-cutoffs.ts";
 
 export interface AntiEntropyOptions {
-  readonly node: OwnNode;
+  readonly node: LocalNodeInfo;
   readonly local: LocalState;
   readonly backend: Pick<Backend, "call">;
   readonly platform: { readonly clock: Clock; readonly random: Random };
   readonly logger: Logger;
-  /** How many members the LAN pool has: the more, the rarer everything is compared. */
+  /** Returns the size of the LAN pool. Larger pools run full syncs less often. */
   readonly members: () => number;
   readonly intervalMs: number;
-  /** Of services and checks that were registered without one; empty: that of the agent, as for all else. */
+  /**
+   * Returns the token for services and checks that were registered without one. If it is empty, the
+   * agent token is used.
+   */
   readonly serviceToken: () => string;
-  /** Takes out here what somebody took out of the catalog for good (the other id is empty), and whatever is kept of it. */
-  readonly drop: (what: { readonly serviceId: string; readonly checkId: string }) => Promise<void>;
+  /**
+   * Removes the local state and files of a service or check that was permanently removed from the
+   * catalog. The other ID is empty.
+   */
+  readonly drop: (target: { readonly serviceId: string; readonly checkId: string }) => Promise<void>;
 }
 
 /**
- * - `full`: everything is about to be compared with the catalog for the first time
- * - `partial`: in step but for what has changed here since, which is written at once; everything is compared when the interval is over, or soon
- *   after a server has come
- * - `retry`: a full sync failed; another one comes after a while, or soon after a server has come
+ * `full`: the initial full sync is about to run. \n`partial`: local changes are written
+ * immediately. The next full sync runs after the interval, or soon after a server joins. \n`retry`:
+ * a full sync failed. It is retried after a delay, or soon after a server joins.
  */
 export type SyncState = "full" | "partial" | "retry";
 
@@ -44,43 +49,49 @@ export type SyncState = "full" | "partial" | "retry";
  * Keeps the catalog's view of this node in step with the local state. Consul docs, anti-entropy.
  */
 export class AntiEntropy implements Disposable {
-  readonly #with: AntiEntropyOptions;
-  #node: OwnNode;
+  readonly #options: AntiEntropyOptions;
+  #node: LocalNodeInfo;
   #state: SyncState = "full";
   #timer: Disposable | undefined;
-  /** When everything is compared next. */
+  /** Time of the next full sync. */
   #dueAt = 0;
   #running = false;
-  /** Something changed while a sync was under way. */
-  #again = false;
-  /** The time for comparing everything came while a sync was under way. */
+  /** Whether the local state changed during the current sync. */
+  #changedDuringSync = false;
+  /** Whether a full sync became due during the current sync. */
   #fullDue = false;
-  /** A server or a leader came while a sync was under way, which may have been too early for it. */
-  #upMeanwhile = false;
-  /** The next comparison is because of such news: a server that is behind does not know yet what it is about. */
-  #asksLeader = false;
+  /**
+   * Whether a server joined or a leader was elected during the current sync, which may have started
+   * too early to see the effect.
+   */
+  #serverUpDuringSync = false;
+  /**
+   * Whether the next full sync must read from the leader, because a lagging server may not reflect
+   * the event that triggered it.
+   */
+  #readFromLeader = false;
   #stopped = false;
-  readonly #listening: Disposable;
-  /** The catalog has the node itself as it is described here. */
+  readonly #subscription: Disposable;
+  /** Whether the catalog's node entry matches the local one. */
   #nodeInSync = false;
 
   constructor(options: AntiEntropyOptions) {
-    this.#with = options;
+    this.#options = options;
     this.#node = options.node;
-    this.#listening = options.local.onChange(() => this.#changed());
+    this.#subscription = options.local.onChange(() => this.#changed());
   }
 
   get state(): SyncState {
     return this.#state;
   }
 
-  /** Begins with a full sync. */
+  /** Starts with a full sync. */
   start(): void {
-    this.#next(0);
+    this.#scheduleFullSync(0);
   }
 
-  /** The node has other metadata from now on. */
-  describe(meta: OwnNode["meta"]): void {
+  /** Updates the node metadata. */
+  updateMeta(meta: LocalNodeInfo["meta"]): void {
     if (deepEqual(meta, this.#node.meta)) return;
     this.#node = { ...this.#node, meta };
     this.#nodeInSync = false;
@@ -88,37 +99,39 @@ export class AntiEntropy implements Disposable {
   }
 
   /**
-   * A server has come, a leader was elected, or the store was restored: the catalog may know less of this agent than was written to it. Everything
-   * is compared soon, also where all was in sync.
+   * Schedules an early full sync, even if everything was in sync. Called when a server joins, a
+   * leader is elected or a snapshot is restored, since the catalog may have lost registrations.
    */
   serverUp(): void {
     const ms = this.#splayMs();
-    this.#asksLeader = true;
-    if (this.#running) this.#upMeanwhile = true;
-    else if (this.#with.platform.clock.now() + ms < this.#dueAt) this.#next(ms);
+    this.#readFromLeader = true;
+    if (this.#running) this.#serverUpDuringSync = true;
+    else if (this.#options.platform.clock.now() + ms < this.#dueAt) this.#scheduleFullSync(ms);
   }
 
   [Symbol.dispose](): void {
     this.#stopped = true;
     this.#timer?.[Symbol.dispose]();
-    this.#listening[Symbol.dispose]();
+    this.#subscription[Symbol.dispose]();
   }
 
-  /** Changes that come together are written together: in a later turn, and in one go. */
+  /**
+   * Schedules a partial sync for a later event-loop tick, so that simultaneous changes are batched.
+   */
   #changed(): void {
-    if (this.#running) this.#again = true;
-    else if (this.#state === "partial" && !this.#stopped) this.#sync(() => this.#partial());
+    if (this.#running) this.#changedDuringSync = true;
+    else if (this.#state === "partial" && !this.#stopped) this.#sync(() => this.#partialSync());
   }
 
   #sync(run: () => Promise<void>): void {
     if (this.#running || this.#stopped) return;
     this.#running = true;
-    this.#again = false;
-    this.#upMeanwhile = false;
+    this.#changedDuringSync = false;
+    this.#serverUpDuringSync = false;
     const ended = run().catch((error: unknown) => {
       passBugs(error);
-      // What was not written stays out of sync, and the next full sync finds it.
-      if (!this.#stopped) this.#with.logger.error("Cannot sync with the catalog", { state: this.#state, error: messageOf(error) });
+      // Unwritten entries stay out of sync until the next full sync.
+      if (!this.#stopped) this.#options.logger.error("Failed to sync with the catalog", { state: this.#state, error: messageOf(error) });
       this.#failed(error);
     });
     void ended.then(() => this.#ended());
@@ -126,90 +139,100 @@ export class AntiEntropy implements Disposable {
 
   #ended(): void {
     this.#running = false;
-    if (this.#upMeanwhile) this.#next(SERVER_UP_AGAIN_MS + this.#splayMs());
-    if (this.#fullDue) this.#compareAll();
-    else if (this.#again) this.#changed();
+    if (this.#serverUpDuringSync) this.#scheduleFullSync(SERVER_UP_RESYNC_MS + this.#splayMs());
+    if (this.#fullDue) this.#startFullSync();
+    else if (this.#changedDuringSync) this.#changed();
   }
 
-  async #full(): Promise<void> {
+  async #fullSync(): Promise<void> {
     await this.#compare();
     await this.#write();
     this.#state = "partial";
-    this.#again ||= this.#hasWork();
-    this.#next(this.#intervalMs());
+    this.#changedDuringSync ||= this.#hasWork();
+    this.#scheduleFullSync(this.#intervalMs());
   }
 
-  async #partial(): Promise<void> {
-    await new Promise<void>((resolve) => this.#with.platform.clock.soon(resolve));
+  async #partialSync(): Promise<void> {
+    await new Promise<void>((resolve) => this.#options.platform.clock.soon(resolve));
     await this.#write();
   }
 
-  /** A write that was refused is tried again with everything else, and before the interval is over; where nobody answered, soon. */
+  /**
+   * Schedules a full sync before the regular interval ends. The delay is shorter if no server or
+   * leader was available.
+   */
   #failed(error: unknown): void {
-    const { random } = this.#with.platform;
+    const { random } = this.#options.platform;
     if (this.#state !== "partial") this.#state = "retry";
-    const nobody = error instanceof KvorumError && (error.code === "no-leader" || error.code === "unavailable");
-    const base = nobody ? RETRY_NOBODY_MS : RETRY_FULL_SYNC_MS;
-    this.#next(base + random.int(base * this.#scale()));
+    const isUnavailable = error instanceof KvorumError && (error.code === "no-leader" || error.code === "unavailable");
+    const base = isUnavailable ? RETRY_NO_SERVER_MS : RETRY_FULL_SYNC_MS;
+    this.#scheduleFullSync(base + random.int(base * this.#scale()));
   }
 
-  #next(ms: number): void {
+  #scheduleFullSync(ms: number): void {
     this.#timer?.[Symbol.dispose]();
     if (this.#stopped) return;
-    const { clock } = this.#with.platform;
+    const { clock } = this.#options.platform;
     this.#dueAt = clock.now() + ms;
-    this.#timer = clock.after(ms, () => this.#compareAll());
+    this.#timer = clock.after(ms, () => this.#startFullSync());
   }
 
-  #compareAll(): void {
+  #startFullSync(): void {
     this.#fullDue = this.#running;
-    if (!this.#running) this.#sync(() => this.#full());
+    if (!this.#running) this.#sync(() => this.#fullSync());
   }
 
-  /** The interval, and up to once more of it at random, so that agents that started together part. */
+  /** Returns the interval plus up to 100% jitter, to spread out agents that started together. */
   #intervalMs(): number {
-    const scaled = this.#with.intervalMs * this.#scale();
-    return scaled + this.#with.platform.random.int(Math.max(1, Math.trunc(scaled)));
+    const scaled = this.#options.intervalMs * this.#scale();
+    return scaled + this.#options.platform.random.int(Math.max(1, Math.trunc(scaled)));
   }
 
-  /** At random, so that the agents of a large pool do not all ask the new server at once; in a small one it is next to nothing. */
+  /**
+   * Returns a random delay, so that the agents of a large pool do not all query the new server
+   * simultaneously. It is negligible in a small pool.
+   */
   #splayMs(): number {
-    const { members, platform } = this.#with;
+    const { members, platform } = this.#options;
     return platform.random.int(Math.max(1, Math.min(SERVER_UP_SPLAY_MS * this.#scale(), members() * SERVER_UP_MEMBER_MS)));
   }
 
   #scale(): number {
-    const members = this.#with.members();
+    const members = this.#options.members();
     return members <= FULL_SYNC_SCALE_FROM_NODES ? 1 : Math.ceil(Math.log2(members / FULL_SYNC_SCALE_FROM_NODES)) + 1;
   }
 
   #hasWork(): boolean {
-    const { services, checks, goneServices, goneChecks } = this.#with.local.pending();
+    const { services, checks, goneServices, goneChecks } = this.#options.local.pending();
     return services.length + checks.length + goneServices.length + goneChecks.length > 0;
   }
 
   async #compare(): Promise<void> {
-    const { backend, local } = this.#with;
+    const { backend, local } = this.#options;
     const node = this.#node;
-    const options = this.#readOptions(this.#asksLeader ? "default" : "stale");
-    this.#asksLeader = false;
+    const options = this.#readOptions(this.#readFromLeader ? "default" : "stale");
+    this.#readFromLeader = false;
     const found = await backend.call("Catalog.NodeServices", { node: node.node, options });
     const { value: checks } = await backend.call("Health.Node", { node: node.node, options });
-    this.#nodeInSync = found.value !== undefined && sameNode(found.value.node, this.#node); // it may be described anew meanwhile
-    noteDifferences(local, { services: found.value?.services ?? [], checks: checks as readonly LocalCheck[] });
+    // the metadata may have changed meanwhile
+    this.#nodeInSync = found.value !== undefined && sameNode(found.value.node, this.#node);
+    markDifferences(local, { services: found.value?.services ?? [], checks: checks as readonly LocalCheck[] });
   }
 
-  /** `stale`: every server may answer, as long as it is not far behind, for this is asked by every agent every minute. */
+  /**
+   * With `stale`, any server that is not far behind may respond. This spreads the load, since every
+   * agent sends this query every minute.
+   */
   #readOptions(consistency: "default" | "stale"): ReadOptions {
     return { datacenter: "", token: "", consistency, maxStaleMs: 2_000, minIndex: 0, maxWaitMs: 0, filter: "" };
   }
 
   async #write(): Promise<void> {
-    const { local } = this.#with;
+    const { local } = this.#options;
     const { services, checks, goneServices } = local.pending();
     const byService = groupBy(checks, ({ value }) => value.serviceId);
     const errors: unknown[] = [];
-    const attempt = (items: readonly (() => Promise<void>)[]): Promise<void> => inParallel(items, (error) => errors.push(error));
+    const attempt = (items: readonly (() => Promise<void>)[]): Promise<void> => runConcurrently(items, (error) => errors.push(error));
     await attempt(
       goneServices.map(
         ([id, token]) =>
@@ -218,7 +241,7 @@ export class AntiEntropy implements Disposable {
       ),
     );
     await attempt(services.map((entry) => () => this.#writeService(entry, byService.get(entry.value.id) ?? [])));
-    // Only now: what rode along with its service has been written.
+    // Re-read the pending checks, because some were written together with their service.
     await attempt(local.pending().checks.map((entry) => () => this.#writeCheck(entry)));
     await attempt(
       local.pending().goneChecks.map(
@@ -229,43 +252,52 @@ export class AntiEntropy implements Disposable {
     );
     if (!this.#nodeInSync && errors.length === 0) await this.#register({ service: undefined, checks: [], token: "" });
     if (errors.length > 0) throw errors[0];
-    this.#with.logger.trace("Node is in sync", { node: this.#node.node });
+    this.#options.logger.trace("Node is in sync", { node: this.#node.node });
   }
 
-  /** Checks with the token of their service ride along with it: it never stands there without them. */
+  /**
+   * Writes a service together with the checks that share its token, so that it never appears in the
+   * catalog without them.
+   */
   async #writeService(entry: ServiceEntry, checks: readonly CheckEntry[]): Promise<void> {
-    const { local, logger } = this.#with;
-    const riding = checks.filter(({ value, token }) => token === entry.token && local.check(value.checkId) === value);
-    const removed = await this.#register({ service: entry, checks: riding, token: entry.token || this.#with.serviceToken() });
+    const { local, logger } = this.#options;
+    const bundledChecks = checks.filter(({ value, token }) => token === entry.token && local.check(value.checkId) === value);
+    const removed = await this.#register({ service: entry, checks: bundledChecks, token: entry.token || this.#options.serviceToken() });
     if (removed.services.includes(entry.value.id)) {
-      if (local.serviceEntry(entry.value.id) === entry) await this.#with.drop({ serviceId: entry.value.id, checkId: "" });
+      if (local.serviceEntry(entry.value.id) === entry) await this.#options.drop({ serviceId: entry.value.id, checkId: "" });
       return;
     }
     local.serviceWritten(entry);
-    for (const check of riding) await this.#checkAnswered(check, removed);
+    for (const check of bundledChecks) await this.#handleCheckResult(check, removed);
     logger.info("Synced service", { service: entry.value.id });
   }
 
   async #writeCheck(entry: CheckEntry): Promise<void> {
     const { value } = entry;
-    const service = value.serviceId === "" ? undefined : this.#with.local.serviceEntry(value.serviceId);
-    if (service?.inSync === false) return; // it did not get through: its check waits for it
-    const removed = await this.#register({ service: undefined, checks: [entry], token: entry.token || this.#with.serviceToken() }).catch((error: unknown) => {
-      if (service === undefined || !(error instanceof KvorumError) || error.code !== "unknown-service") throw error;
-      return undefined;
-    });
-    if (removed === undefined) return this.#writeLost(value.serviceId);
-    // Its service was removed under it: that is written next, and hears what it heeds.
-    if (removed.services.includes(value.serviceId)) return this.#with.local.doubt({ serviceId: value.serviceId, checkId: "" });
-    await this.#checkAnswered(entry, removed);
-    this.#with.logger.info("Synced check", { check: value.checkId });
+    const service = value.serviceId === "" ? undefined : this.#options.local.serviceEntry(value.serviceId);
+    if (service?.inSync === false) return; // the service write failed, so the check must wait
+    const removed = await this.#register({ service: undefined, checks: [entry], token: entry.token || this.#options.serviceToken() }).catch(
+      (error: unknown) => {
+        if (service === undefined || !(error instanceof KvorumError) || error.code !== "unknown-service") throw error;
+        return undefined;
+      },
+    );
+    if (removed === undefined) return this.#rewriteLostService(value.serviceId);
+    // The service was removed from the catalog. Rewrite it next to learn whether the removal
+    // applies.
+    if (removed.services.includes(value.serviceId)) return this.#options.local.verifyRemoval({ serviceId: value.serviceId, checkId: "" });
+    await this.#handleCheckResult(entry, removed);
+    this.#options.logger.info("Synced check", { check: value.checkId });
   }
 
-  /** The catalog has lost this service, for instance with an older snapshot: all of it is written, and the rest compared. */
-  async #writeLost(serviceId: string): Promise<void> {
-    const { local } = this.#with;
-    local.noteService(serviceId);
-    for (const { checkId } of local.checksOf(serviceId)) local.noteCheck(checkId);
+  /**
+   * Rewrites a service that the catalog has lost, for example after a snapshot restore, with its
+   * checks. Then schedules a full sync.
+   */
+  async #rewriteLostService(serviceId: string): Promise<void> {
+    const { local } = this.#options;
+    local.markServiceOutOfSync(serviceId);
+    for (const { checkId } of local.getChecksByService(serviceId)) local.markCheckOutOfSync(checkId);
     const service = local.serviceEntry(serviceId);
     if (service === undefined) return;
     await this.#writeService(
@@ -275,21 +307,21 @@ export class AntiEntropy implements Disposable {
     this.#fullDue = true;
   }
 
-  async #checkAnswered(entry: CheckEntry, removed: Removed): Promise<void> {
-    const { local, drop } = this.#with;
+  async #handleCheckResult(entry: CheckEntry, removed: Removed): Promise<void> {
+    const { local, drop } = this.#options;
     const id = entry.value.checkId;
     if (!removed.checks.includes(id)) local.checkWritten(entry);
     else if (local.checkEntry(id) === entry) await drop({ serviceId: "", checkId: id });
   }
 
-  async #register({ service, checks, token }: Written): Promise<Removed> {
-    const { backend, local, platform } = this.#with;
+  async #register({ service, checks, token }: WriteBatch): Promise<Removed> {
+    const { backend, local, platform } = this.#options;
     const node = this.#node;
     const registration = { node, skipNodeUpdate: this.#nodeInSync, service: service?.value, checks: checks.map(({ value }) => value) };
-    const begun = platform.clock.wall();
-    const request = { registration, heeds: heedsOf(service, checks), sentAt: begun, options: { datacenter: "", token } };
+    const startedAt = platform.clock.wall();
+    const request = { registration, heeds: buildRemovalCutoffs(service, checks), sentAt: startedAt, options: { datacenter: "", token } };
     const removed = await asPromise(() => backend.call("Catalog.Register", request)).catch((error: unknown) => {
-      if (mayBeDone(error)) local.maybeTaken(service, checks, begun);
+      if (mayHaveBeenApplied(error)) local.markMaybeWritten(service, checks, startedAt);
       throw error;
     });
     if (node === this.#node) this.#nodeInSync = true;
@@ -297,7 +329,7 @@ export class AntiEntropy implements Disposable {
   }
 
   async #removeService(id: string, token: string): Promise<void> {
-    const { local, logger } = this.#with;
+    const { local, logger } = this.#options;
     if (id === "") return;
     await this.#deregister({ serviceId: id, checkId: "" }, token);
     local.serviceRemoved(id);
@@ -305,36 +337,39 @@ export class AntiEntropy implements Disposable {
   }
 
   async #removeCheck(id: string, token: string): Promise<void> {
-    const { local, logger } = this.#with;
+    const { local, logger } = this.#options;
     await this.#deregister({ serviceId: "", checkId: id }, token);
     local.checkRemoved(id);
     logger.info("Deregistered check", { check: id });
   }
 
-  async #deregister(what: { readonly serviceId: string; readonly checkId: string }, token: string): Promise<void> {
-    const options = { datacenter: "", token: token || this.#with.serviceToken() };
-    await this.#with.backend.call("Catalog.Deregister", { node: this.#node.node, ...what, byOwner: true, options });
+  async #deregister(target: { readonly serviceId: string; readonly checkId: string }, token: string): Promise<void> {
+    const options = { datacenter: "", token: token || this.#options.serviceToken() };
+    await this.#options.backend.call("Catalog.Deregister", { node: this.#node.node, ...target, byOwner: true, options });
   }
 }
 
-interface Written {
+interface WriteBatch {
   readonly service: ServiceEntry | undefined;
   readonly checks: readonly CheckEntry[];
   readonly token: string;
 }
 
-function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): ReadonlyMap<string, readonly T[]> {
+function groupBy<T>(items: readonly T[], getKey: (item: T) => string): ReadonlyMap<string, readonly T[]> {
   const groups = new Map<string, T[]>();
   for (const item of items) {
-    const group = groups.get(keyOf(item));
-    if (group === undefined) groups.set(keyOf(item), [item]);
+    const group = groups.get(getKey(item));
+    if (group === undefined) groups.set(getKey(item), [item]);
     else group.push(item);
   }
   return groups;
 }
 
-/** Runs all of them, some at once; failures are told and stop nothing. */
-async function inParallel(items: readonly (() => Promise<void>)[], failed: (error: unknown) => void): Promise<void> {
+/**
+ * Runs all tasks with bounded concurrency. A failure is reported to `failed` and does not stop the
+ * others.
+ */
+async function runConcurrently(items: readonly (() => Promise<void>)[], failed: (error: unknown) => void): Promise<void> {
   const queue = items.values();
   const worker = async (): Promise<void> => {
     for (const item of queue) {
@@ -345,5 +380,5 @@ async function inParallel(items: readonly (() => Promise<void>)[], failed: (erro
       }
     }
   };
-  await Promise.all(Array.from({ length: Math.min(SYNCS_AT_ONCE, items.length) }, worker));
+  await Promise.all(Array.from({ length: Math.min(CATALOG_SYNC_CONCURRENCY, items.length) }, worker));
 }

@@ -5,20 +5,23 @@ import { asPromise } from "../../lib/util/later.ts";
 import type { Backend, ReadOptions, RequestOf, ResponseOf } from "../../model/index.ts";
 import {
   CACHE_FETCH_WAIT_MS,
-  CACHE_QUICK_ANSWER_MS,
   CACHE_QUICK_PAUSE_MS,
+  CACHE_QUICK_RESPONSE_MS,
   CACHE_REAUTHORIZE_WAIT_MS,
-  CACHE_RETRIES_AT_ONCE,
+  CACHE_RETRIES_BEFORE_BACKOFF,
   CACHE_RETRY_MAX_MS,
   CACHE_RETRY_MS,
 } from "./limits.ts";
 
-/** The reads that are kept: the first three by blocking queries, the others until they are too old for whoever asks. */
+/**
+ * The cacheable RPC methods. The first three are refreshed with blocking queries. The others are
+ * refetched when they exceed the caller's maximum age.
+ */
 export type CachedMethod = "Catalog.Services" | "Catalog.ServiceNodes" | "Health.ServiceNodes" | "Catalog.Datacenters" | "Query.Execute";
 
-const REFRESHED: ReadonlySet<CachedMethod> = new Set<CachedMethod>(["Catalog.Services", "Catalog.ServiceNodes", "Health.ServiceNodes"]);
+const REFRESHED_METHODS: ReadonlySet<CachedMethod> = new Set<CachedMethod>(["Catalog.Services", "Catalog.ServiceNodes", "Health.ServiceNodes"]);
 
-export interface EntryOptions {
+export interface CacheEntryOptions {
   /** Must send tokens unchanged: the cache fills in the default token itself. */
   readonly backend: Pick<Backend, "call">;
   readonly clock: Clock;
@@ -41,27 +44,28 @@ interface Waiter {
 }
 
 /**
- * One kept answer. `refreshed` ones follow the servers with a blocking query from the first answer until they are closed, and are tried again
- * ever more slowly while nobody answers; others are asked for when somebody wants them.
+ * One cached response. A `refreshed` entry runs blocking queries from its first response until it
+ * is closed, and retries with backoff while the servers are unreachable. Other entries are fetched
+ * on demand.
  */
 export class CacheEntry<M extends CachedMethod = CachedMethod> {
   readonly refreshed: boolean;
-  /** When it was last asked for; the cache's to set. */
+  /** Time of the last access. Set by the cache. */
   usedAt: number;
   answer: ResponseOf<M> | undefined;
   index = 0;
-  /** When the answer came. */
+  /** Time at which the response arrived. */
   fetchedAt = 0;
-  /** Since when nobody has answered; `undefined`: the last question was answered. */
-  #lostSince: number | undefined;
+  /** Time of the first consecutive failure, or `undefined` if the last query succeeded. */
+  #failingSince: number | undefined;
   readonly #method: M;
   readonly #request: RequestOf<M>;
-  readonly #with: EntryOptions;
+  readonly #options: CacheEntryOptions;
   readonly #waiters = new Set<Waiter>();
-  #asking = false;
+  #fetching = false;
   #failures = 0;
   #cancel: (() => void) | undefined;
-  #pause: Disposable | undefined;
+  #retryTimer: Disposable | undefined;
   #closed = false;
   /** Estimated memory of the request and the response. */
   bytes: number;
@@ -73,13 +77,13 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
   /** Identifies the latest query. The outcome of an earlier one is ignored. */
   #queryNumber = 0;
 
-  constructor(method: M, request: RequestOf<M>, options: EntryOptions, onResize: (growthBytes: number) => void) {
+  constructor(method: M, request: RequestOf<M>, options: CacheEntryOptions, onResize: (growthBytes: number) => void) {
     this.#onResize = onResize;
     this.bytes = estimateEntryBytes(request, undefined);
     this.#method = method;
     this.#request = request;
-    this.#with = options;
-    this.refreshed = REFRESHED.has(method);
+    this.#options = options;
+    this.refreshed = REFRESHED_METHODS.has(method);
     this.usedAt = options.clock.now();
   }
 
@@ -87,15 +91,15 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     return this.#waiters.size > 0;
   }
 
-  /** How long ago the answer was known to be true; milliseconds. */
+  /** Milliseconds since the response was last known to be current. */
   get ageMs(): number {
-    const now = this.#with.clock.now();
+    const now = this.#options.clock.now();
     if (!this.refreshed) return now - this.fetchedAt;
-    return this.#lostSince === undefined ? 0 : now - this.#lostSince;
+    return this.#failingSince === undefined ? 0 : now - this.#failingSince;
   }
 
   get needsReauthorization(): boolean {
-    const { acl, clock } = this.#with;
+    const { acl, clock } = this.#options;
     return acl !== undefined && this.answer !== undefined && "options" in this.#request && clock.now() - this.#authorizedAt >= acl.tokenTtlMs;
   }
 
@@ -104,12 +108,12 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
    * the token. Keeps the cached response if they are slow or unavailable.
    */
   async reauthorize(): Promise<void> {
-    this.#authorizedAt = this.#with.clock.now();
+    this.#authorizedAt = this.#options.clock.now();
     if (this.refreshed && !this.#mustReauthorize) {
       this.#mustReauthorize = true;
       this.#queryNumber++;
-      if (this.#asking) this.#cancel?.();
-      this.#asking = false;
+      if (this.#fetching) this.#cancel?.();
+      this.#fetching = false;
     }
     try {
       await this.#wait(0, CACHE_REAUTHORIZE_WAIT_MS, () => undefined);
@@ -119,8 +123,9 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
   }
 
   /**
-   * Resolves when there is an answer with an index above this (0: any that is newer than now), or after `waitMs` when there is any.
-   * Rejects as the backend does when a question fails that nobody had an answer to before, or that was asked for `minIndex` 0.
+   * Resolves when a response has an index above `minIndex`, or after `waitMs` if any response is
+   * cached. A `minIndex` of 0 waits for the next response. Rejects with the backend's error if a
+   * query fails and either nothing is cached or `minIndex` is 0.
    */
   next(minIndex: number, waitMs: number, onCancel: (cancel: () => void) => void): Promise<void> {
     return this.#wait(minIndex, minIndex > 0 ? waitMs : undefined, onCancel);
@@ -135,32 +140,38 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
         else reject(error);
       };
       const waiter: Waiter = { minIndex, settle };
-      const deadline = waitMs !== undefined ? this.#with.clock.after(waitMs, () => this.#late(waiter)) : undefined;
+      const deadline = waitMs !== undefined ? this.#options.clock.after(waitMs, () => this.#onWaitTimeout(waiter)) : undefined;
       this.#waiters.add(waiter);
-      onCancel(() => settle(new KvorumError("unavailable", "The client has gone")));
-      this.#ask();
+      onCancel(() => settle(new KvorumError("unavailable", "The client disconnected")));
+      this.#fetch();
     });
   }
 
   close(): void {
     this.#closed = true;
-    this.#pause?.[Symbol.dispose]();
+    this.#retryTimer?.[Symbol.dispose]();
     this.#cancel?.();
     for (const { settle } of [...this.#waiters]) settle(new KvorumError("unavailable", "Agent is stopping"));
   }
 
-  /** Out of time: what there is, whatever its index; and when there is nothing yet, the answer that is on its way. */
-  #late(waiter: Waiter): void {
+  /**
+   * Handles a wait timeout: settles with the cached response regardless of its index, or waits for
+   * the in-flight query if nothing is cached.
+   */
+  #onWaitTimeout(waiter: Waiter): void {
     if (this.answer !== undefined) waiter.settle(undefined);
     else waiter.minIndex = 0;
   }
 
-  /** `began`: when the blocking query started whose result this one confirms. */
-  #ask(began: number = this.#mustReauthorize ? Number.NEGATIVE_INFINITY : this.#with.clock.now()): void {
-    if (this.#asking || this.#closed) return;
-    this.#asking = true;
-    this.#pause?.[Symbol.dispose]();
-    this.#pause = undefined;
+  /**
+   * Starts a query unless one is in flight. `began` is the start time of the blocking query whose
+   * result this one confirms.
+   */
+  #fetch(began: number = this.#mustReauthorize ? Number.NEGATIVE_INFINITY : this.#options.clock.now()): void {
+    if (this.#fetching || this.#closed) return;
+    this.#fetching = true;
+    this.#retryTimer?.[Symbol.dispose]();
+    this.#retryTimer = undefined;
     const queryNumber = ++this.#queryNumber;
     const minIndex = this.refreshed && !this.#mustReauthorize ? this.index : 0;
     this.#cancel = undefined;
@@ -168,44 +179,44 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
       if (queryNumber === this.#queryNumber) this.#cancel = cancel;
       else cancel();
     };
-    asPromise(() => this.#with.backend.call(this.#method, this.#toAsk(minIndex), onCancel)).then(
+    asPromise(() => this.#options.backend.call(this.#method, this.#buildRequest(minIndex), onCancel)).then(
       (answer) => {
         if (queryNumber !== this.#queryNumber) return;
-        if (minIndex === 0 || this.#with.acl === undefined) return this.#answered(answer, began);
+        if (minIndex === 0 || this.#options.acl === undefined) return this.#onResponse(answer, began);
         // A blocking query keeps the permissions that it began with, which may be revoked by now.
         this.#mustReauthorize = true;
-        this.#asking = false;
-        this.#ask(began);
+        this.#fetching = false;
+        this.#fetch(began);
       },
       (error: unknown) => {
-        if (queryNumber === this.#queryNumber) this.#failed(error instanceof Error ? error : new KvorumError("internal", messageOf(error)));
+        if (queryNumber === this.#queryNumber) this.#onError(error instanceof Error ? error : new KvorumError("internal", messageOf(error)));
       },
     );
   }
 
-  #toAsk(minIndex: number): RequestOf<M> {
+  #buildRequest(minIndex: number): RequestOf<M> {
     const { options } = this.#request as { readonly options?: ReadOptions };
     if (!this.refreshed || options === undefined) return this.#request;
-    // What is kept may be old anyway: any server will do.
+    // Cached data may be stale anyway, so any server may respond.
     return { ...this.#request, options: { ...options, consistency: "stale", minIndex, maxWaitMs: CACHE_FETCH_WAIT_MS } };
   }
 
-  #answered(answer: ResponseOf<M>, began: number): void {
+  #onResponse(answer: ResponseOf<M>, began: number): void {
     if (this.#closed) return;
-    const { clock } = this.#with;
-    const index = indexOf(answer);
+    const { clock } = this.#options;
+    const index = getResponseIndex(answer);
     const same = index === this.index;
-    // After a restore indexes may be lower: it begins anew.
+    // The index can go backwards after a snapshot restore. Start over in that case.
     this.index = index < this.index ? 0 : index;
     this.answer = answer;
     this.fetchedAt = clock.now();
     this.#authorizedAt = this.fetchedAt;
     this.#mustReauthorize = false;
-    this.#lostSince = undefined;
+    this.#failingSince = undefined;
     this.#failures = 0;
-    this.#asking = false;
+    this.#fetching = false;
     for (const { minIndex, settle } of [...this.#waiters]) if (minIndex === 0 || index > minIndex) settle(undefined);
-    if (this.refreshed) this.#after(same && clock.now() - began < CACHE_QUICK_ANSWER_MS ? CACHE_QUICK_PAUSE_MS : 0);
+    if (this.refreshed) this.#scheduleFetch(same && clock.now() - began < CACHE_QUICK_RESPONSE_MS ? CACHE_QUICK_PAUSE_MS : 0);
     this.#updateSize();
   }
 
@@ -215,32 +226,32 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     this.#onResize(this.bytes - before);
   }
 
-  #failed(error: Error): void {
+  #onError(error: Error): void {
     if (this.#closed) return;
-    const { clock, random, logger } = this.#with;
-    this.#lostSince ??= clock.now();
+    const { clock, random, logger } = this.#options;
+    this.#failingSince ??= clock.now();
     this.#failures++;
-    this.#asking = false;
+    this.#fetching = false;
     if (error instanceof KvorumError && error.code === "permission-denied") {
       this.answer = undefined;
       this.index = 0;
     }
-    const hasAnswer = this.answer !== undefined;
-    for (const { minIndex, settle } of [...this.#waiters]) if (minIndex === 0 || !hasAnswer) settle(error);
-    if (!hasAnswer) this.#updateSize();
-    // Nobody has had an answer yet: whoever asks next asks anew.
-    if (!this.refreshed || !hasAnswer) return;
-    logger.debug("Kept answer could not be refreshed", { method: this.#method, error: error.message });
-    const doubled = CACHE_RETRY_MS * 2 ** Math.min(16, Math.max(0, this.#failures - CACHE_RETRIES_AT_ONCE));
+    const hasResponse = this.answer !== undefined;
+    for (const { minIndex, settle } of [...this.#waiters]) if (minIndex === 0 || !hasResponse) settle(error);
+    if (!hasResponse) this.#updateSize();
+    // Without a cached response there is nothing to refresh. The next caller starts a new query.
+    if (!this.refreshed || !hasResponse) return;
+    logger.debug("Failed to refresh cached response", { method: this.#method, error: error.message });
+    const doubled = CACHE_RETRY_MS * 2 ** Math.min(16, Math.max(0, this.#failures - CACHE_RETRIES_BEFORE_BACKOFF));
     const pause = Math.min(CACHE_RETRY_MAX_MS, doubled);
-    this.#after(pause + random.int(pause));
+    this.#scheduleFetch(pause + random.int(pause));
   }
 
-  #after(ms: number): void {
-    this.#pause?.[Symbol.dispose]();
-    this.#pause = this.#with.clock.after(ms, () => {
-      this.#pause = undefined;
-      this.#ask();
+  #scheduleFetch(ms: number): void {
+    this.#retryTimer?.[Symbol.dispose]();
+    this.#retryTimer = this.#options.clock.after(ms, () => {
+      this.#retryTimer = undefined;
+      this.#fetch();
     });
   }
 }
@@ -250,8 +261,8 @@ function estimateEntryBytes(request: unknown, response: unknown): number {
   return 2 * (estimateSize(request) + estimateSize(response));
 }
 
-/** 0 where answers have none. */
-function indexOf(answer: unknown): number {
+/** Returns the response's index, or 0 if it has none. */
+function getResponseIndex(answer: unknown): number {
   const { meta } = (answer ?? {}) as { readonly meta?: { readonly index: number } };
   return meta?.index ?? 0;
 }

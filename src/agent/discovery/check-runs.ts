@@ -1,6 +1,6 @@
 import type { CheckDefinition } from "../../model/index.ts";
 import { startCheck } from "./checks/index.ts";
-import { kindOf } from "./checks/kind.ts";
+import { getCheckKind } from "./checks/kind.ts";
 import { TtlCheck } from "./checks/ttl.ts";
 import type { CheckDependencies, CheckJob, CheckRunner } from "./checks/types.ts";
 import { CHECK_OUTPUT_MAX_BYTES, DEREGISTER_MIN_MS } from "./limits.ts";
@@ -10,7 +10,7 @@ interface Run {
   readonly runner: CheckRunner | undefined;
 }
 
-/** The checks that run, by their ids. */
+/** The running checks, indexed by ID. */
 export class CheckRuns implements Disposable {
   readonly #dependencies: CheckDependencies;
   readonly #outputMaxBytes: number;
@@ -24,11 +24,11 @@ export class CheckRuns implements Disposable {
     this.#deregisterMinMs = limits.deregisterMinMs > 0 ? limits.deregisterMinMs : DEREGISTER_MIN_MS;
   }
 
-  /** Begins, or begins anew. `remainingMs`: what a TTL has left. */
+  /** Starts or restarts a check. `remainingMs` is the time left on a TTL check. */
   start(id: string, serviceId: string, definition: CheckDefinition, remainingMs?: number): void {
     if (this.#closed) return; // a reload may still be under way when the agent stops
     this.stop(id);
-    const kind = kindOf(definition);
+    const kind = getCheckKind(definition);
     const own = definition.outputMaxBytes;
     const job: CheckJob = {
       id,
@@ -44,7 +44,7 @@ export class CheckRuns implements Disposable {
           ? new TtlCheck(job, this.#dependencies, remainingMs)
           : startCheck(kind, job, this.#dependencies);
     this.#runs.set(id, { definition, runner });
-    this.#dependencies.local.checkBegins(id);
+    this.#dependencies.local.resetCriticalSince(id);
   }
 
   stop(id: string): void {
@@ -56,13 +56,15 @@ export class CheckRuns implements Disposable {
     return this.#runs.get(id)?.definition;
   }
 
-  /** `undefined` where there is none under this id that waits to be told. */
+  /** Returns the TTL check with this ID, or `undefined` if there is none. */
   ttl(id: string): TtlCheck | undefined {
     const runner = this.#runs.get(id)?.runner;
     return runner instanceof TtlCheck ? runner : undefined;
   }
 
-  /** Checks whose service is to go when they stay critical for so long. */
+  /**
+   * Returns the checks whose service is deregistered once they have been critical for `afterMs`.
+   */
   reapable(): readonly { readonly id: string; readonly afterMs: number }[] {
     return [...this.#runs].flatMap(([id, { definition }]) => {
       const afterMs = definition.deregisterCriticalServiceAfterMs;

@@ -4,21 +4,22 @@ import type { LocalService } from "../../model/index.ts";
 const OFFSET = 0xcbf29ce484222325n;
 const PRIME = 0x100000001b3n;
 const GATEWAYS: readonly string[] = ["mesh-gateway", "terminating-gateway", "ingress-gateway"];
-/** Whoever asks again for a service that is as it was is answered from here. */
-const KNOWN = new WeakMap<LocalService, string>();
-/** Names of fields and structs come again and again. */
-const NAMES = new Map<string, bigint>();
+/** Caches the hash of each service object. */
+const SERVICE_HASH_CACHE = new WeakMap<LocalService, string>();
+/** Caches the hashes of field and struct names. */
+const NAME_HASH_CACHE = new Map<string, bigint>();
 
 /**
- * The hash of all that a service is, for `agent/service` and those who wait for another one. It is the number that Consul 1.8.7 gives, so that a
- * client that knew it from there need not start anew: FNV-1 over names and values, with the parts of a struct or map joined by exclusive or.
+ * Returns the content hash of a service, used for blocking queries on `agent/service`. It matches
+ * Consul 1.8.7, so clients keep their hashes after a migration. It is FNV-1 over names and values,
+ * with struct and map entries combined by XOR.
  */
 export function contentHash(service: LocalService): string {
-  const known = KNOWN.get(service);
-  if (known !== undefined) return known;
-  const made = serviceHash(service).toString(16);
-  KNOWN.set(service, made);
-  return made;
+  const cached = SERVICE_HASH_CACHE.get(service);
+  if (cached !== undefined) return cached;
+  const hash = serviceHash(service).toString(16);
+  SERVICE_HASH_CACHE.set(service, hash);
+  return hash;
 }
 
 function serviceHash(service: LocalService): bigint {
@@ -31,77 +32,77 @@ function serviceHash(service: LocalService): bigint {
     Service: textHash(service.service),
     Tags: listHash((service.tags ?? []).map(textHash)),
     Meta: mapHash(Object.entries(service.meta ?? {}).map(([name, value]) => [name, textHash(value)])),
-    Port: wholeHash(service.port),
+    Port: intHash(service.port),
     Address: textHash(service.address),
     TaggedAddresses: mapHash(
-      addresses.map(([name, { address, port }]) => [name, structHash("ServiceAddress", { Address: textHash(address), Port: wholeHash(port) })]),
+      addresses.map(([name, { address, port }]) => [name, structHash("ServiceAddress", { Address: textHash(address), Port: intHash(port) })]),
     ),
-    Weights: structHash("AgentWeights", { Passing: wholeHash(service.weights.passing), Warning: wholeHash(service.weights.warning) }),
-    EnableTagOverride: truthHash(service.enableTagOverride),
-    CreateIndex: NOTHING,
-    ModifyIndex: NOTHING,
+    Weights: structHash("AgentWeights", { Passing: intHash(service.weights.passing), Warning: intHash(service.weights.warning) }),
+    EnableTagOverride: boolHash(service.enableTagOverride),
+    CreateIndex: ZERO_HASH,
+    ModifyIndex: ZERO_HASH,
     ContentHash: textHash(""),
-    Proxy: inMesh ? proxyHash(service.proxy as JsonValue | undefined) : NOTHING,
-    Connect: native ? structHash("AgentServiceConnect", { Native: truthHash(true), SidecarService: NOTHING }) : NOTHING,
+    Proxy: inMesh ? proxyHash(service.proxy as JsonValue | undefined) : ZERO_HASH,
+    Connect: native ? structHash("AgentServiceConnect", { Native: boolHash(true), SidecarService: ZERO_HASH }) : ZERO_HASH,
   });
 }
 
-/** Settings are as `model/json` lays them out: what is missing there is empty. */
+/** Hashes proxy settings in the layout of `model/json`. Missing fields hash as empty. */
 function proxyHash(settings: JsonValue | undefined): bigint {
-  const proxy = membersOf(settings);
-  const expose = membersOf(proxy["Expose"]);
+  const proxy = asObject(settings);
+  const expose = asObject(proxy["Expose"]);
   return structHash("AgentServiceConnectProxyConfig", {
-    DestinationServiceName: textOf(proxy["DestinationServiceName"]),
-    DestinationServiceID: textOf(proxy["DestinationServiceID"]),
-    LocalServiceAddress: textOf(proxy["LocalServiceAddress"]),
-    LocalServicePort: wholeOf(proxy["LocalServicePort"]),
+    DestinationServiceName: hashStringField(proxy["DestinationServiceName"]),
+    DestinationServiceID: hashStringField(proxy["DestinationServiceID"]),
+    LocalServiceAddress: hashStringField(proxy["LocalServiceAddress"]),
+    LocalServicePort: hashIntField(proxy["LocalServicePort"]),
     Config: settingsHash(proxy["Config"]),
-    Upstreams: listHash(itemsOf(proxy["Upstreams"]).map(upstreamHash)),
+    Upstreams: listHash(asArray(proxy["Upstreams"]).map(upstreamHash)),
     MeshGateway: gatewayHash(proxy["MeshGateway"]),
-    Expose: structHash("ExposeConfig", { Checks: truthHash(expose["Checks"] === true), Paths: listHash(itemsOf(expose["Paths"]).map(pathHash)) }),
+    Expose: structHash("ExposeConfig", { Checks: boolHash(expose["Checks"] === true), Paths: listHash(asArray(expose["Paths"]).map(pathHash)) }),
   });
 }
 
 function upstreamHash(settings: JsonValue): bigint {
-  const upstream = membersOf(settings);
+  const upstream = asObject(settings);
   return structHash("Upstream", {
-    DestinationType: textOf(upstream["DestinationType"]),
-    DestinationNamespace: textOf(upstream["DestinationNamespace"]),
-    DestinationName: textOf(upstream["DestinationName"]),
-    Datacenter: textOf(upstream["Datacenter"]),
-    LocalBindAddress: textOf(upstream["LocalBindAddress"]),
-    LocalBindPort: wholeOf(upstream["LocalBindPort"]),
+    DestinationType: hashStringField(upstream["DestinationType"]),
+    DestinationNamespace: hashStringField(upstream["DestinationNamespace"]),
+    DestinationName: hashStringField(upstream["DestinationName"]),
+    Datacenter: hashStringField(upstream["Datacenter"]),
+    LocalBindAddress: hashStringField(upstream["LocalBindAddress"]),
+    LocalBindPort: hashIntField(upstream["LocalBindPort"]),
     Config: settingsHash(upstream["Config"]),
     MeshGateway: gatewayHash(upstream["MeshGateway"]),
   });
 }
 
 function pathHash(settings: JsonValue): bigint {
-  const path = membersOf(settings);
+  const path = asObject(settings);
   return structHash("ExposePath", {
-    ListenerPort: wholeOf(path["ListenerPort"]),
-    Path: textOf(path["Path"]),
-    LocalPathPort: wholeOf(path["LocalPathPort"]),
-    Protocol: textOf(path["Protocol"]),
-    ParsedFromCheck: truthHash(path["ParsedFromCheck"] === true),
+    ListenerPort: hashIntField(path["ListenerPort"]),
+    Path: hashStringField(path["Path"]),
+    LocalPathPort: hashIntField(path["LocalPathPort"]),
+    Protocol: hashStringField(path["Protocol"]),
+    ParsedFromCheck: boolHash(path["ParsedFromCheck"] === true),
   });
 }
 
 function gatewayHash(settings: JsonValue | undefined): bigint {
-  return structHash("MeshGatewayConfig", { Mode: textOf(membersOf(settings)["Mode"]) });
+  return structHash("MeshGatewayConfig", { Mode: hashStringField(asObject(settings)["Mode"]) });
 }
 
-/** Free settings: numbers are Go's float64 there. */
+/** Hashes free-form settings. Numbers are hashed as Go float64 values. */
 function settingsHash(value: JsonValue | undefined): bigint {
   if (value === undefined || value === null) return 0n;
-  return mapHash(Object.entries(membersOf(value)).map(([name, each]) => [name, freeHash(each ?? null)]));
+  return mapHash(Object.entries(asObject(value)).map(([name, each]) => [name, jsonHash(each ?? null)]));
 }
 
-function freeHash(value: JsonValue): bigint {
-  if (value === null) return NOTHING;
+function jsonHash(value: JsonValue): bigint {
+  if (value === null) return ZERO_HASH;
   if (typeof value === "string") return textHash(value);
-  if (typeof value === "boolean") return truthHash(value);
-  if (isJsonArray(value)) return listHash(value.map(freeHash));
+  if (typeof value === "boolean") return boolHash(value);
+  if (isJsonArray(value)) return listHash(value.map(jsonHash));
   if (isJsonObject(value)) return settingsHash(value);
   const bytes = Buffer.alloc(8);
   bytes.writeDoubleLE(Number(value));
@@ -109,19 +110,19 @@ function freeHash(value: JsonValue): bigint {
 }
 
 function structHash(name: string, fields: Readonly<Record<string, bigint>>): bigint {
-  return Object.entries(fields).reduce((hash, [field, value]) => hash ^ joined(nameHash(field), value), nameHash(name));
+  return Object.entries(fields).reduce((hash, [field, value]) => hash ^ combineHashes(nameHash(field), value), nameHash(name));
 }
 
 function mapHash(entries: readonly (readonly [string, bigint])[]): bigint {
-  return entries.reduce((hash, [name, value]) => hash ^ joined(textHash(name), value), 0n);
+  return entries.reduce((hash, [name, value]) => hash ^ combineHashes(textHash(name), value), 0n);
 }
 
 function listHash(items: readonly bigint[]): bigint {
-  return items.reduce((hash, item) => joined(hash, item), 0n);
+  return items.reduce((hash, item) => combineHashes(hash, item), 0n);
 }
 
-/** Of two hashes one, which tells their order. */
-function joined(a: bigint, b: bigint): bigint {
+/** Combines two hashes in an order-dependent way. */
+function combineHashes(a: bigint, b: bigint): bigint {
   const bytes = Buffer.alloc(16);
   bytes.writeBigUInt64LE(a, 0);
   bytes.writeBigUInt64LE(b, 8);
@@ -129,24 +130,24 @@ function joined(a: bigint, b: bigint): bigint {
 }
 
 function nameHash(name: string): bigint {
-  const known = NAMES.get(name);
-  if (known !== undefined) return known;
-  const made = textHash(name);
-  NAMES.set(name, made);
-  return made;
+  const cached = NAME_HASH_CACHE.get(name);
+  if (cached !== undefined) return cached;
+  const hash = textHash(name);
+  NAME_HASH_CACHE.set(name, hash);
+  return hash;
 }
 
 function textHash(text: string): bigint {
   return fnv(Buffer.from(text));
 }
 
-function wholeHash(value: number): bigint {
+function intHash(value: number): bigint {
   const bytes = Buffer.alloc(8);
   bytes.writeBigInt64LE(BigInt(value));
   return fnv(bytes);
 }
 
-function truthHash(value: boolean): bigint {
+function boolHash(value: boolean): bigint {
   return fnv(Uint8Array.of(value ? 1 : 0));
 }
 
@@ -157,21 +158,21 @@ function fnv(bytes: Uint8Array): bigint {
   return hash;
 }
 
-function membersOf(value: JsonValue | undefined): Readonly<Record<string, JsonValue | undefined>> {
+function asObject(value: JsonValue | undefined): Readonly<Record<string, JsonValue | undefined>> {
   return isJsonObject(value) ? value : {};
 }
 
-function itemsOf(value: JsonValue | undefined): readonly JsonValue[] {
+function asArray(value: JsonValue | undefined): readonly JsonValue[] {
   return isJsonArray(value) ? value : [];
 }
 
-function textOf(value: JsonValue | undefined): bigint {
+function hashStringField(value: JsonValue | undefined): bigint {
   return textHash(typeof value === "string" ? value : "");
 }
 
-function wholeOf(value: JsonValue | undefined): bigint {
-  return wholeHash(typeof value === "number" ? value : 0);
+function hashIntField(value: JsonValue | undefined): bigint {
+  return intHash(typeof value === "number" ? value : 0);
 }
 
-/** A pointer to nothing, or a number that is 0. */
-const NOTHING = wholeHash(0);
+/** The hash of a nil pointer or the number 0. */
+const ZERO_HASH = intHash(0);

@@ -3,30 +3,32 @@ import { messageOf } from "../../lib/util/errors.ts";
 import type { Coordinate } from "../../lib/util/network-coordinate.ts";
 import type { Backend } from "../../model/index.ts";
 
-export interface CoordinateReportsOptions {
+export interface CoordinateReporterOptions {
   readonly nodeName: string;
-  /** This node's own in the LAN pool. */
+  /** Returns this node's coordinate in the LAN pool. */
   readonly coordinate: () => Coordinate | undefined;
-  /** How many members the LAN pool has. */
+  /** Returns the size of the LAN pool. */
   readonly members: () => number;
-  /** Reports of one node are at least this far apart (`sync_coordinate_interval_min`)… */
+  /** Minimum interval between a node's updates (`sync_coordinate_interval_min`). */
   readonly intervalMinMs: number;
-  /** …and so rare in a large pool that all nodes together make so many a second (`sync_coordinate_rate_target`). */
+  /** Target number of updates per second across the whole pool (`sync_coordinate_rate_target`). */
   readonly ratePerSecond: number;
   readonly backend: Pick<Backend, "call">;
   readonly platform: { readonly clock: Clock; readonly random: Random };
   readonly logger: Logger;
 }
 
-/** Tells the servers now and then where this node is in the network, so that `near` and `rtt` know. Consul, network coordinates. */
-export class CoordinateReports implements Disposable {
-  readonly #with: CoordinateReportsOptions;
+/**
+ * Periodically sends this node's network coordinate to the servers, for use by `near` and `rtt`.
+ */
+export class CoordinateReporter implements Disposable {
+  readonly #options: CoordinateReporterOptions;
   #timer: Disposable | undefined;
   #stopped = false;
 
-  constructor(options: CoordinateReportsOptions) {
-    this.#with = options;
-    this.#wait();
+  constructor(options: CoordinateReporterOptions) {
+    this.#options = options;
+    this.#scheduleNext();
   }
 
   [Symbol.dispose](): void {
@@ -34,22 +36,25 @@ export class CoordinateReports implements Disposable {
     this.#timer?.[Symbol.dispose]();
   }
 
-  /** At random between once and twice the interval, so that nodes that started together do not report together. */
-  #wait(): void {
+  /**
+   * Schedules the next update after one to two intervals, to spread out nodes that started
+   * together.
+   */
+  #scheduleNext(): void {
     if (this.#stopped) return;
-    const { platform, members, intervalMinMs, ratePerSecond } = this.#with;
+    const { platform, members, intervalMinMs, ratePerSecond } = this.#options;
     const interval = Math.max(intervalMinMs, Math.ceil((members() / ratePerSecond) * 1_000));
-    this.#timer = platform.clock.after(interval + platform.random.int(interval), () => void this.#report().finally(() => this.#wait()));
+    this.#timer = platform.clock.after(interval + platform.random.int(interval), () => void this.#report().finally(() => this.#scheduleNext()));
   }
 
   async #report(): Promise<void> {
-    const { nodeName, coordinate, backend, logger } = this.#with;
+    const { nodeName, coordinate, backend, logger } = this.#options;
     const coord = coordinate();
     if (coord === undefined) return;
     try {
       await backend.call("Coordinate.Update", { update: { node: nodeName, segment: "", coord }, options: { datacenter: "", token: "" } });
     } catch (error) {
-      logger.warn("Cannot report the coordinate", { error: messageOf(error) });
+      logger.warn("Failed to update the network coordinate", { error: messageOf(error) });
     }
   }
 }

@@ -1,20 +1,23 @@
 import type { Gossip } from "../../cluster/gossip/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { EVENT_BYTES_MAX } from "./limits.ts";
+import { USER_EVENT_MAX_BYTES } from "./limits.ts";
 
-/** Sends an event through a LAN pool, for `Event.Fire`. Throws `internal` in Consul's form when the pool does not take it. */
-export function sendThroughPool(pool: Pick<Gossip, "fireEvent">, name: string, payload: Uint8Array): void {
+/**
+ * Broadcasts an `Event.Fire` event in a LAN pool. Throws `internal` with Consul's message if the
+ * pool rejects it.
+ */
+export function broadcastUserEvent(pool: Pick<Gossip, "fireEvent">, name: string, payload: Uint8Array): void {
   try {
     pool.fireEvent(name, payload);
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    const why = error.code === "bad-request" ? tooLong(Buffer.byteLength(name) + payload.length) : error.message;
-    throw new KvorumError("internal", `1 error occurred:\n\t* error broadcasting event to segment "": ${why}\n\n`, { cause: error });
+    const reason = error.code === "bad-request" ? formatSizeError(Buffer.byteLength(name) + payload.length) : error.message;
+    throw new KvorumError("internal", `1 error occurred:\n\t* error broadcasting event to segment "": ${reason}\n\n`, { cause: error });
   }
 }
 
-function tooLong(bytes: number): string {
-  return bytes > EVENT_BYTES_MAX
-    ? `user event exceeds configured limit of ${EVENT_BYTES_MAX} bytes before encoding`
-    : `encoded user event exceeds configured limit of ${EVENT_BYTES_MAX} bytes after encoding`;
+function formatSizeError(bytes: number): string {
+  return bytes > USER_EVENT_MAX_BYTES
+    ? `user event exceeds configured limit of ${USER_EVENT_MAX_BYTES} bytes before encoding`
+    : `encoded user event exceeds configured limit of ${USER_EVENT_MAX_BYTES} bytes after encoding`;
 }

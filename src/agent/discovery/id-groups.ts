@@ -1,4 +1,4 @@
-/** Ids by the group that each is in. A group without ids takes no room. */
+/** A multimap from group to IDs. Empty groups are deleted. */
 export class IdGroups {
   readonly #groups = new Map<string, Set<string>>();
 
@@ -14,7 +14,7 @@ export class IdGroups {
     if (ids?.size === 0) this.#groups.delete(group);
   }
 
-  /** In the order in which they came. */
+  /** Returns the group's IDs in insertion order. */
   of(group: string): readonly string[] {
     return [...(this.#groups.get(group) ?? [])];
   }

@@ -1,11 +1,11 @@
 export { LocalAgent } from "./agent.ts";
-export { CoordinateReports, type CoordinateReportsOptions } from "./coordinate-reports.ts";
-export type { OwnNode } from "./difference.ts";
-export { sendThroughPool } from "./event-broadcast.ts";
+export type { LocalNodeInfo } from "./catalog-diff.ts";
+export { CoordinateReporter, type CoordinateReporterOptions } from "./coordinate-reports.ts";
+export { broadcastUserEvent } from "./event-broadcast.ts";
 export { type AgentService, UserEvents, type UserEventsOptions } from "./events.ts";
-export { askKeys } from "./keyring.ts";
-export { describeMember } from "./members.ts";
-export type { Definitions, LocalAgentOptions, LocalAgentSettings } from "./options.ts";
+export { queryKeyring } from "./keyring.ts";
+export { toAgentMember } from "./members.ts";
+export type { ConfiguredDefinitions, LocalAgentOptions, LocalAgentSettings } from "./options.ts";
 export { ReadCache } from "./read-cache.ts";
 export { RemoteExec } from "./remote-exec.ts";
-export { NO_CHECK } from "./sidecar.ts";
+export { EMPTY_CHECK_DEFINITION } from "./sidecar.ts";

@@ -5,7 +5,7 @@ import type { KeyringAnswer, KeyringOperation } from "../../model/index.ts";
 
 const KEY_SIZES = [16, 24, 32];
 
-export interface KeyringQuestion {
+export interface KeyringQuery {
   readonly operation: KeyringOperation;
   /** Empty for `list`. */
   readonly key: Uint8Array;
@@ -14,36 +14,39 @@ export interface KeyringQuestion {
   readonly datacenter: string;
 }
 
-/** Asks every member of a pool about its gossip keys; what goes wrong stands in the answer, in Consul's words. Consul api-docs, operator/keyring. */
-export async function askKeys(pool: Pick<Gossip, "keys" | "members" | "encrypted">, question: KeyringQuestion): Promise<KeyringAnswer> {
-  const { wan, datacenter, operation, key } = question;
-  const place = { wan, datacenter, segment: "" };
+/**
+ * Runs a keyring operation on every member of a pool. Failures are reported in the response, with
+ * Consul's messages.
+ */
+export async function queryKeyring(pool: Pick<Gossip, "keys" | "members" | "encrypted">, query: KeyringQuery): Promise<KeyringAnswer> {
+  const { wan, datacenter, operation, key } = query;
+  const poolInfo = { wan, datacenter, segment: "" };
   const nodes = pool.members().filter(({ status }) => status === "alive");
   if (pool.encrypted && operation !== "list" && !KEY_SIZES.includes(key.length)) {
-    // No pool would take it: what each of its members would say.
+    // The key is invalid, so build the error that every member would return.
     const messages = Object.fromEntries(nodes.map(({ name }) => [name, "key size must be 16, 24 or 32 bytes"]));
-    return { ...place, messages, keys: {}, primaryKeys: {}, nodes: nodes.length, error: `${nodes.length}/${nodes.length} nodes reported failure` };
+    return { ...poolInfo, messages, keys: {}, primaryKeys: {}, nodes: nodes.length, error: `${nodes.length}/${nodes.length} nodes reported failure` };
   }
   try {
-    const result = await run(pool, question);
+    const result = await run(pool, query);
     const { messages, keys, primaryKeys } = result;
     return {
-      ...place,
+      ...poolInfo,
       messages: Object.fromEntries(messages),
       keys: Object.fromEntries(keys),
       primaryKeys: Object.fromEntries(primaryKeys),
       nodes: result.nodes,
-      error: complaintOf(result),
+      error: summarizeFailures(result),
     };
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    return { ...place, messages: {}, keys: {}, primaryKeys: {}, nodes: nodes.length, error: messageOf(error) };
+    return { ...poolInfo, messages: {}, keys: {}, primaryKeys: {}, nodes: nodes.length, error: messageOf(error) };
   }
 }
 
-function run({ keys, encrypted }: Pick<Gossip, "keys" | "encrypted">, { operation, key, relayFactor }: KeyringQuestion): Promise<KeyResult> {
+function run({ keys, encrypted }: Pick<Gossip, "keys" | "encrypted">, { operation, key, relayFactor }: KeyringQuery): Promise<KeyResult> {
   const options = { relayFactor };
-  // Members without encryption refuse whatever key: one of a size that may be sent stands for it.
+  // Members without encryption reject any key, so send a placeholder of a valid size.
   const sent = encrypted || KEY_SIZES.includes(key.length) ? key : new Uint8Array(16);
   switch (operation) {
     case "list":
@@ -59,7 +62,7 @@ function run({ keys, encrypted }: Pick<Gossip, "keys" | "encrypted">, { operatio
   }
 }
 
-function complaintOf({ nodes, answers, errors }: KeyResult): string {
+function summarizeFailures({ nodes, answers, errors }: KeyResult): string {
   if (errors > 0) return `${errors}/${nodes} nodes reported failure`;
   return answers < nodes ? `${answers}/${nodes} nodes reported success` : "";
 }

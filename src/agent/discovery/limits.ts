@@ -1,80 +1,126 @@
-/** User events that an agent keeps; older ones are forgotten. Consul's number. */
-export const EVENTS_KEPT = 256;
-/** Name and payload of an event together, and the event as it is packed for the pool: Serf's bound, which no setting of Consul changes. */
-export const EVENT_BYTES_MAX = 512;
-/** Changes of status that are kept for each check, with their outputs. */
-export const TRANSITIONS_KEPT = 10;
-/** Bytes of output that are kept of a check that says nothing about it. Consul's `check_output_max_size`. */
+/** Number of recent user events that an agent buffers. Matches Consul. */
+export const USER_EVENT_BUFFER_SIZE = 256;
+/**
+ * Maximum size of an event's name plus payload, and also of the encoded event. This is Serf's
+ * limit, which Consul does not make configurable.
+ */
+export const USER_EVENT_MAX_BYTES = 512;
+/** Number of status changes, with their output, retained per check. */
+export const CHECK_TRANSITIONS_MAX = 10;
+/** Default limit on a check's output. Matches Consul's `check_output_max_size`. */
 export const CHECK_OUTPUT_MAX_BYTES = 4096;
-/** No check runs more often. Consul's number. */
+/** Minimum check interval. Matches Consul. */
 export const CHECK_INTERVAL_MIN_MS = 1_000;
-/** What a check may take that says nothing about it: by network, and as a program. Consul's numbers. */
+/** Default timeouts for network checks and script checks. They match Consul. */
 export const NETWORK_CHECK_TIMEOUT_MS = 10_000;
-export const PROGRAM_CHECK_TIMEOUT_MS = 30_000;
-/** Network checks that begin or are answered quickly, at once; further ones wait their turn, so that thousands do not connect in the same moment. */
-export const NETWORK_CHECKS_AT_ONCE = 256;
-/** Programs of checks at work at once: they share the machine with what they check. */
-export const PROGRAM_CHECKS_AT_ONCE = 32;
-/** A check that takes longer hangs or waits, and no longer holds up others. A quarter of the shortest interval still leaves 128 programs a second. */
-export const CHECK_PATIENCE_MS = 250;
-/** Registrations on their way to the servers at once. */
-export const SYNCS_AT_ONCE = 32;
-/** Anti-entropy of everything: so often in a small cluster, rarer in a large one. Consul's `ae_interval`. */
+export const SCRIPT_CHECK_TIMEOUT_MS = 30_000;
+/**
+ * Maximum number of concurrent network checks, not counting slow ones. Further checks queue, so
+ * that thousands do not connect simultaneously.
+ */
+export const NETWORK_CHECK_CONCURRENCY = 256;
+/**
+ * Maximum number of concurrent script checks, which share the machine with the services they check.
+ */
+export const SCRIPT_CHECK_CONCURRENCY = 32;
+/**
+ * A check that runs longer than this releases its concurrency slot. At a quarter of the minimum
+ * interval, 128 scripts can still start per second.
+ */
+export const CHECK_SLOT_HOLD_MS = 250;
+/** Maximum number of concurrent catalog writes. */
+export const CATALOG_SYNC_CONCURRENCY = 32;
+/**
+ * Base interval between full anti-entropy syncs, scaled up in large clusters. Matches Consul's
+ * `ae_interval`.
+ */
 export const FULL_SYNC_INTERVAL_MS = 60_000;
-/** Up to this many nodes the interval stands; each doubling beyond adds it once more. Consul docs, anti-entropy. */
+/** Cluster size above which the full sync interval grows. Each doubling adds one base interval. */
 export const FULL_SYNC_SCALE_FROM_NODES = 128;
-/** After a full sync that failed. Consul's number. */
+/** Retry delay after a failed full sync. Matches Consul. */
 export const RETRY_FULL_SYNC_MS = 15_000;
-/** After one that failed since nobody answered: news of a server comes by gossip as well, and sooner. */
-export const RETRY_NOBODY_MS = 3_000;
-/** When a server has come, the agents do not all ask it at once: they spread over this, in large pools over more. Consul's number. */
+/**
+ * Retry delay after a full sync that failed because no server was available. Gossip usually
+ * announces a new server sooner.
+ */
+export const RETRY_NO_SERVER_MS = 3_000;
+/**
+ * Window over which agents spread their syncs after a server joins, scaled up in large pools.
+ * Matches Consul.
+ */
 export const SERVER_UP_SPLAY_MS = 3_000;
-/** In small pools they spread over this for each member: a hundred agents a second are no burden for a server. */
+/**
+ * In small pools, that window is this long per member, since a server easily handles 100 agents per
+ * second.
+ */
 export const SERVER_UP_MEMBER_MS = 10;
-/** News of a server during a sync leads to another one after this, so that a flood of news is no flood of questions. */
-export const SERVER_UP_AGAIN_MS = 1_000;
-/** A check that asked for less is removed with its service after this. Consul's `check_deregister_interval_min`. */
+/**
+ * Delay before another sync if a server joined during the current one. It keeps a burst of events
+ * from causing a burst of queries.
+ */
+export const SERVER_UP_RESYNC_MS = 1_000;
+/**
+ * Lower bound on `deregister_critical_service_after`. Matches Consul's
+ * `check_deregister_interval_min`.
+ */
 export const DEREGISTER_MIN_MS = 60_000;
-/** How often that is looked at. Consul's `check_reap_interval`. */
+/**
+ * Interval between scans for critical services to deregister. Matches Consul's
+ * `check_reap_interval`.
+ */
 export const REAP_INTERVAL_MS = 30_000;
-/** How long an alias of another node waits after a question that failed. */
+/** Retry delay after a failed query of a remote alias check. */
 export const ALIAS_RETRY_MS = 5_000;
-/** A check's file of its last report is written anew at the latest after this part of its TTL. */
-export const STATE_FILE_TTL_PART = 2;
-/** Files of services and checks that are read or written at a time when an agent starts or stops: of thousands, one after the other takes seconds. */
-export const FILES_AT_ONCE = 32;
-/** What is read of the output of a program in a container, frames included; of more, only the end is looked at. */
+/** A TTL check's state file is rewritten once it is older than the TTL divided by this number. */
+export const STATE_FILE_TTL_DIVISOR = 2;
+/**
+ * Number of registration files read or written concurrently at startup and shutdown. Processing
+ * thousands sequentially takes seconds.
+ */
+export const REGISTRATION_FILE_CONCURRENCY = 32;
+/**
+ * Maximum size of a Docker exec's output stream, including frame headers. Only the tail of longer
+ * output is used.
+ */
 export const DOCKER_STREAM_MAX_BYTES = 1024 * 1024;
-/** Answers that the agent's cache keeps: each of them holds a blocking query at a server. */
+/**
+ * Maximum number of entries in the agent's cache. Each one holds a blocking query open on a server.
+ */
 export const CACHE_ENTRIES_MAX = 1024;
 /** Estimated memory of all entries in the agent's cache, including their keys and JSON text. */
 export const CACHE_MAX_BYTES = 128 * 1024 * 1024;
 /** How long a cache hit waits for the servers to confirm its token before it is served anyway. */
 export const CACHE_REAUTHORIZE_WAIT_MS = 1_000;
-/** An answer that nobody asked for so long is given up. Consul's number. */
+/** A cache entry is evicted after being unused for this long. Matches Consul. */
 export const CACHE_TTL_MS = 72 * 3_600_000;
-/** How often that is looked at. */
+/** Interval between scans for expired cache entries. */
 export const CACHE_SWEEP_MS = 10 * 60_000;
-/** How long the blocking queries behind the cache wait. Consul's number. */
+/** Wait time of the cache's blocking queries. Matches Consul. */
 export const CACHE_FETCH_WAIT_MS = 600_000;
-/** How long a client waits that says nothing about it. */
+/** Wait time for clients that do not specify one. */
 export const CACHE_DEFAULT_WAIT_MS = 300_000;
-/** A blocking query that is answered so soon with nothing new did not block: the next one pauses. */
-export const CACHE_QUICK_ANSWER_MS = 100;
+/**
+ * A blocking query that returns unchanged data within this time did not block, so the next one is
+ * delayed.
+ */
+export const CACHE_QUICK_RESPONSE_MS = 100;
 export const CACHE_QUICK_PAUSE_MS = 1_000;
-/** After a question that failed: so often with the same pause, then doubled up to a minute; up to twice that by chance. Consul's numbers. */
+/**
+ * Backoff after a failed query: a fixed delay for the first retries, then doubling up to one
+ * minute, plus up to 100% jitter. Matches Consul.
+ */
 export const CACHE_RETRY_MS = 250;
-export const CACHE_RETRIES_AT_ONCE = 3;
+export const CACHE_RETRIES_BEFORE_BACKOFF = 3;
 export const CACHE_RETRY_MAX_MS = 60_000;
-/** Remote execs that an agent runs at once; further ones are not taken. */
-export const REMOTE_EXECS_AT_ONCE = 32;
-/** Exit code that stands for what could not be started. Consul's. */
-export const REMOTE_EXEC_NO_CODE = 255;
-/** Output of a remote exec goes in pieces of this, or when nothing more has come for so long. Consul's numbers. */
+/** Maximum number of concurrent remote execs. Further requests are ignored. */
+export const REMOTE_EXEC_CONCURRENCY = 32;
+/** Exit code reported if the command could not be started. Matches Consul. */
+export const REMOTE_EXEC_START_FAILED_CODE = 255;
+/** Remote exec output is flushed when a chunk is full or after the idle time. Both match Consul. */
 export const REMOTE_OUTPUT_CHUNK_BYTES = 4 * 1024;
 export const REMOTE_OUTPUT_IDLE_MS = 500;
-/** Output that waits to be sent; whoever writes more is held up. */
+/** Amount of buffered output at which backpressure is applied to the command. */
 export const REMOTE_OUTPUT_PENDING_BYTES = 64 * 1024;
-/** Signs of life come at the asker's wish, within these: each is a write to the store. */
+/** Bounds on the heartbeat interval that the client requests. Each heartbeat is a KV write. */
 export const REMOTE_EXEC_WAIT_MIN_MS = 100;
 export const REMOTE_EXEC_WAIT_MAX_MS = 60_000;

@@ -2,35 +2,41 @@ import type { Clock, MonotonicMs, Random } from "../../lib/platform/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { type CheckTransition, HEEDS_NO_REMOVAL, type LocalCheck, type LocalService } from "../../model/index.ts";
 import { IdGroups } from "./id-groups.ts";
-import { TRANSITIONS_KEPT } from "./limits.ts";
+import { CHECK_TRANSITIONS_MAX } from "./limits.ts";
 
-/** A service or a check of this agent, and how it stands to the catalog. */
+/** A local service or check with its catalog sync state. */
 interface Entry<T> {
   readonly value: T;
-  /** Empty: the agent's own. */
+  /** The ACL token, or empty to use the agent's. */
   readonly token: string;
-  /** The catalog has it as it is here. */
+  /** Whether the catalog's copy matches the local one. */
   readonly inSync: boolean;
   /**
-   * Which removals from the catalog concern it, as in `RemovalCutoffs`: none until the catalog has taken it, from then on any. Where that is not
-   * known (restored from a file, or a write that nobody answered) those later than that.
+   * The removal cutoff (see `RemovalCutoffs`). No catalog removal applies until the catalog has
+   * accepted the entry, and every removal applies afterwards. If acceptance is uncertain (the entry
+   * was restored from disk, or a write got no response), only removals after this time apply.
    */
   readonly heeds: number;
-  /** Milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly registeredAt: number;
 }
 export type ServiceEntry = Entry<LocalService>;
 export interface CheckEntry extends Entry<LocalCheck> {
-  /** Since when it has been found critical without a break; `undefined`: it was not found so since it began to run. */
+  /**
+   * Start of the current run of critical results, or `undefined` if there is none since the check
+   * started.
+   */
   readonly criticalSince: MonotonicMs | undefined;
-  /** The last changes of its status, oldest first. */
+  /** Recent status changes, oldest first. */
   readonly transitions: readonly CheckTransition[];
 }
 
 export interface LocalStateOptions {
   readonly clock: Clock;
   readonly random: Random;
-  /** A new output under the same status reaches the catalog after half to one and a half of this; 0: at once. */
+  /**
+   * Output-only changes are synced after 0.5 to 1.5 times this interval, or immediately if it is 0.
+   */
   readonly checkUpdateIntervalMs: number;
   readonly discardCheckOutput: boolean;
 }
@@ -40,26 +46,26 @@ export interface LocalStateOptions {
  * out of sync (`pending`) and tells what it found and did. Consul docs, anti-entropy.
  */
 export class LocalState {
-  readonly #with: LocalStateOptions;
-  /** Outputs that come from now on are not kept. */
+  readonly #options: LocalStateOptions;
+  /** Whether to discard check output from now on. */
   discardOutput: boolean;
   readonly #services = new Map<string, ServiceEntry>();
   readonly #checks = new Map<string, CheckEntry>();
-  /** Ids of the checks of each service (empty: of the node), so that none of thousands is looked at in vain. */
+  /** Index of check IDs by service ID (empty for node checks), which avoids scanning all checks. */
   readonly #checkIds = new IdGroups();
-  /** What the catalog may still have and is not here any more. */
-  readonly #goneServices = new Map<string, string>();
-  readonly #goneChecks = new Map<string, { readonly token: string; readonly serviceId: string }>();
+  /** Entries that were removed locally but may still be in the catalog. */
+  readonly #removedServices = new Map<string, string>();
+  readonly #removedChecks = new Map<string, { readonly token: string; readonly serviceId: string }>();
   readonly #dirtyServices = new Set<string>();
   readonly #dirtyChecks = new Set<string>();
-  /** Checks whose output alone has changed, and the timers that will tell it. */
+  /** Timers for the delayed sync of checks whose output changed but whose status did not. */
   readonly #deferred = new Map<string, Disposable>();
   readonly #listeners = new Set<() => void>();
   readonly #serviceWatchers = new Map<string, Set<() => void>>();
   readonly #checkWatchers = new Map<string, Set<() => void>>();
 
   constructor(options: LocalStateOptions) {
-    this.#with = options;
+    this.#options = options;
     this.discardOutput = options.discardCheckOutput;
   }
 
@@ -87,8 +93,8 @@ export class LocalState {
     return this.#checks.get(id);
   }
 
-  /** Empty: those of the node. */
-  checksOf(serviceId: string): readonly LocalCheck[] {
+  /** Returns a service's checks, or the node's if `serviceId` is empty. */
+  getChecksByService(serviceId: string): readonly LocalCheck[] {
     return this.#checkIds.of(serviceId).flatMap((id) => this.check(id) ?? []);
   }
 
@@ -97,19 +103,19 @@ export class LocalState {
    * service is written to the catalog again, because the registration must undo an earlier removal.
    */
   setService(service: LocalService, token: string, heeds?: number): void {
-    const registeredAt = heeds ?? this.#with.clock.wall();
+    const registeredAt = heeds ?? this.#options.clock.wall();
     const old = this.#services.get(service.id);
     const isUnchanged = old !== undefined && old.token === token && deepEqual(old.value, service);
     this.#services.set(service.id, { value: service, token, inSync: false, heeds: heeds ?? HEEDS_NO_REMOVAL, registeredAt });
-    this.#goneServices.delete(service.id);
+    this.#removedServices.delete(service.id);
     this.#dirtyServices.add(service.id);
-    if (!isUnchanged) this.#wake(this.#serviceWatchers, service.id);
+    if (!isUnchanged) this.#notify(this.#serviceWatchers, service.id);
     this.#changed();
   }
 
   /** Adds or replaces a check, under the same rules as `setService`. */
   setCheck(check: LocalCheck, token: string, heeds?: number): void {
-    const registeredAt = heeds ?? this.#with.clock.wall();
+    const registeredAt = heeds ?? this.#options.clock.wall();
     const old = this.#checks.get(check.checkId);
     const value = this.discardOutput ? { ...check, output: "" } : check;
     if (old !== undefined && old.token === token && deepEqual(old.value, value)) {
@@ -122,20 +128,23 @@ export class LocalState {
     const transitions = old?.transitions ?? [];
     this.#checks.set(check.checkId, { value, token, inSync: false, heeds: heeds ?? HEEDS_NO_REMOVAL, registeredAt, criticalSince, transitions });
     this.#checkIds.add(value.serviceId, value.checkId);
-    this.#goneChecks.delete(check.checkId);
+    this.#removedChecks.delete(check.checkId);
     this.#markCheck(check.checkId);
-    this.#wake(this.#checkWatchers, value.serviceId);
-    if (old !== undefined && old.value.serviceId !== value.serviceId) this.#wake(this.#checkWatchers, old.value.serviceId);
+    this.#notify(this.#checkWatchers, value.serviceId);
+    if (old !== undefined && old.value.serviceId !== value.serviceId) this.#notify(this.#checkWatchers, old.value.serviceId);
   }
 
-  /** Takes a service out, here and, by and by, in the catalog. Its checks are taken out by whoever added them. */
+  /**
+   * Removes a service locally and schedules its removal from the catalog. The caller must remove
+   * its checks.
+   */
   removeService(id: string): void {
     const old = this.#services.get(id);
     if (old === undefined) return;
     this.#services.delete(id);
     this.#dirtyServices.delete(id);
-    this.#goneServices.set(id, old.token);
-    this.#wake(this.#serviceWatchers, id);
+    this.#removedServices.set(id, old.token);
+    this.#notify(this.#serviceWatchers, id);
     this.#changed();
   }
 
@@ -145,42 +154,45 @@ export class LocalState {
     this.#checks.delete(id);
     this.#checkIds.delete(old.value.serviceId, id);
     this.#dirtyChecks.delete(id);
-    this.#settle(id);
-    this.#goneChecks.set(id, { token: old.token, serviceId: old.value.serviceId });
-    this.#wake(this.#checkWatchers, old.value.serviceId);
+    this.#cancelDeferredSync(id);
+    this.#removedChecks.set(id, { token: old.token, serviceId: old.value.serviceId });
+    this.#notify(this.#checkWatchers, old.value.serviceId);
     this.#changed();
   }
 
-  /** The check begins to run anew: for how long it was critical before no longer counts. */
-  checkBegins(id: string): void {
+  /** Resets the time that a check has been critical. Called when the check is restarted. */
+  resetCriticalSince(id: string): void {
     const old = this.#checks.get(id);
     if (old?.criticalSince !== undefined) this.#checks.set(id, { ...old, criticalSince: undefined });
   }
 
-  /** What a check has found. A new status is told at once, a new output alone later and with others. */
-  updateCheck(id: string, status: string, said: string): void {
+  /**
+   * Records a check result. A status change is synced immediately, and an output-only change is
+   * deferred.
+   */
+  updateCheck(id: string, status: string, rawOutput: string): void {
     const before = this.#checks.get(id);
     if (before === undefined) return;
-    const criticalSince = status === "critical" ? (before.criticalSince ?? this.#with.clock.now()) : undefined;
+    const criticalSince = status === "critical" ? (before.criticalSince ?? this.#options.clock.now()) : undefined;
     const old = before.criticalSince === criticalSince ? before : { ...before, criticalSince };
     if (old !== before) this.#checks.set(id, old);
-    const output = this.discardOutput ? "" : said;
+    const output = this.discardOutput ? "" : rawOutput;
     const { value } = old;
     if (value.status === status && value.output === output) return;
-    const { clock, checkUpdateIntervalMs } = this.#with;
+    const { clock, checkUpdateIntervalMs } = this.#options;
     if (value.status === status && checkUpdateIntervalMs > 0) {
       this.#checks.set(id, { ...old, value: { ...value, output } });
       this.#defer(id);
       return;
     }
-    const moved = value.status === status ? [] : [{ at: clock.wall(), from: value.status, to: status, output }];
-    const transitions = [...old.transitions, ...moved].slice(-TRANSITIONS_KEPT);
+    const newTransitions = value.status === status ? [] : [{ at: clock.wall(), from: value.status, to: status, output }];
+    const transitions = [...old.transitions, ...newTransitions].slice(-CHECK_TRANSITIONS_MAX);
     this.#checks.set(id, { ...old, value: { ...value, status, output }, inSync: false, transitions });
     this.#markCheck(id);
-    this.#wake(this.#checkWatchers, value.serviceId);
+    this.#notify(this.#checkWatchers, value.serviceId);
   }
 
-  /** What the catalog does not have as it is here: to be set, and to be removed (ids with tokens). */
+  /** Returns the out-of-sync entries: those to write, and the IDs and tokens of those to remove. */
   pending(): {
     readonly services: readonly ServiceEntry[];
     readonly checks: readonly CheckEntry[];
@@ -190,12 +202,12 @@ export class LocalState {
     return {
       services: [...this.#dirtyServices].flatMap((id) => this.#services.get(id) ?? []),
       checks: [...this.#dirtyChecks].flatMap((id) => this.#checks.get(id) ?? []),
-      goneServices: [...this.#goneServices],
-      goneChecks: [...this.#goneChecks].map(([id, { token }]) => [id, token]),
+      goneServices: [...this.#removedServices],
+      goneChecks: [...this.#removedChecks].map(([id, { token }]) => [id, token]),
     };
   }
 
-  /** The catalog has taken exactly this; if it has changed here meanwhile, it stays out of sync. */
+  /** Marks a service as in sync, unless it changed locally during the write. */
   serviceWritten(entry: ServiceEntry): void {
     const now = this.#services.get(entry.value.id);
     if (now?.value !== entry.value || now.token !== entry.token) return;
@@ -209,11 +221,14 @@ export class LocalState {
     if (now?.value !== entry.value || now.token !== entry.token) return;
     this.#checks.set(id, { ...now, inSync: true, heeds: 0 });
     this.#dirtyChecks.delete(id);
-    this.#settle(id);
+    this.#cancelDeferredSync(id);
   }
 
-  /** Nobody knows whether the catalog took these when it was asked to at that time: removals since then concern what was new. */
-  maybeTaken(service: ServiceEntry | undefined, checks: readonly CheckEntry[], at: number): void {
+  /**
+   * Records that a write started at `at` has an unknown outcome. Removals after that time now apply
+   * to the entries that were new.
+   */
+  markMaybeWritten(service: ServiceEntry | undefined, checks: readonly CheckEntry[], at: number): void {
     if (service?.heeds === HEEDS_NO_REMOVAL && this.#services.get(service.value.id) === service)
       this.#services.set(service.value.id, { ...service, heeds: at });
     for (const check of checks) {
@@ -222,70 +237,78 @@ export class LocalState {
     }
   }
 
-  /** Its checks went with it. */
+  /** Records that a service, and with it its checks, was removed from the catalog. */
   serviceRemoved(id: string): void {
-    this.#goneServices.delete(id);
-    for (const [checkId, { serviceId }] of this.#goneChecks) if (serviceId === id) this.#goneChecks.delete(checkId);
+    this.#removedServices.delete(id);
+    for (const [checkId, { serviceId }] of this.#removedChecks) if (serviceId === id) this.#removedChecks.delete(checkId);
   }
 
   checkRemoved(id: string): void {
-    this.#goneChecks.delete(id);
+    this.#removedChecks.delete(id);
   }
 
-  /** The catalog has something under this id that is not here, or not so. */
-  noteService(id: string): void {
+  /**
+   * Marks a service for rewriting, or for removal from the catalog if it does not exist locally.
+   */
+  markServiceOutOfSync(id: string): void {
     const entry = this.#services.get(id);
     if (entry === undefined) {
-      this.#goneServices.set(id, "");
+      this.#removedServices.set(id, "");
     } else {
       this.#services.set(id, { ...entry, inSync: false });
       this.#dirtyServices.add(id);
     }
   }
 
-  noteCheck(id: string): void {
+  markCheckOutOfSync(id: string): void {
     const entry = this.#checks.get(id);
     if (entry === undefined) {
-      this.#goneChecks.set(id, { token: "", serviceId: "" });
+      this.#removedChecks.set(id, { token: "", serviceId: "" });
     } else {
       this.#checks.set(id, { ...entry, inSync: false });
       this.#dirtyChecks.add(id);
     }
   }
 
-  /** The catalog may have lost this on purpose: what is here is written once more, and the answer tells. */
-  doubt({ serviceId, checkId }: { readonly serviceId: string; readonly checkId: string }): void {
-    if (serviceId !== "" && this.#services.has(serviceId)) this.noteService(serviceId);
-    else if (serviceId === "" && this.#checks.has(checkId)) this.noteCheck(checkId);
+  /**
+   * Rewrites an entry that may have been deliberately removed from the catalog. The response
+   * indicates whether it was.
+   */
+  verifyRemoval({ serviceId, checkId }: { readonly serviceId: string; readonly checkId: string }): void {
+    if (serviceId !== "" && this.#services.has(serviceId)) this.markServiceOutOfSync(serviceId);
+    else if (serviceId === "" && this.#checks.has(checkId)) this.markCheckOutOfSync(checkId);
     else return;
     this.#changed();
   }
 
-  /** Tags that others wrote into the catalog, where the service allows it (`enable_tag_override`). */
+  /** Adopts the tags from the catalog, for a service with `enable_tag_override`. */
   adoptTags(id: string, tags: readonly string[] | undefined): void {
     const entry = this.#services.get(id);
     if (entry === undefined || deepEqual(entry.value.tags, tags)) return;
     this.#services.set(id, { ...entry, value: { ...entry.value, tags } });
-    this.#wake(this.#serviceWatchers, id);
+    this.#notify(this.#serviceWatchers, id);
   }
 
-  /** Whether the output of this check is on its way already, by and by. */
+  /** Reports whether a deferred sync of the check's output is scheduled. */
   isDeferred(id: string): boolean {
     return this.#deferred.has(id);
   }
 
-  /** Calls after every change that the catalog should learn of. */
+  /** Calls `run` after every change that must be synced to the catalog. */
   onChange(run: () => void): Disposable {
     this.#listeners.add(run);
     return { [Symbol.dispose]: () => void this.#listeners.delete(run) };
   }
 
-  /** Calls once when this service is changed or removed. */
+  /** Calls `run` once when the service is changed or removed. */
   onService(id: string, run: () => void): Disposable {
     return watch(this.#serviceWatchers, id, run);
   }
 
-  /** Calls at every change of a check of this service (empty: of the node) in status or being. */
+  /**
+   * Calls `run` whenever a check of the service (or of the node, if `serviceId` is empty) is added,
+   * removed or changes status.
+   */
   onChecks(serviceId: string, run: () => void): Disposable {
     return watch(this.#checkWatchers, serviceId, run);
   }
@@ -303,19 +326,19 @@ export class LocalState {
 
   #defer(id: string): void {
     if (this.#deferred.has(id)) return;
-    const { clock, random, checkUpdateIntervalMs } = this.#with;
+    const { clock, random, checkUpdateIntervalMs } = this.#options;
     const after = checkUpdateIntervalMs / 2 + random.int(Math.max(1, Math.trunc(checkUpdateIntervalMs)));
-    const told = (): void => {
+    const flush = (): void => {
       this.#deferred.delete(id);
       const entry = this.#checks.get(id);
       if (entry === undefined) return;
       this.#checks.set(id, { ...entry, inSync: false });
       this.#markCheck(id);
     };
-    this.#deferred.set(id, clock.after(after, told));
+    this.#deferred.set(id, clock.after(after, flush));
   }
 
-  #settle(id: string): void {
+  #cancelDeferredSync(id: string): void {
     this.#deferred.get(id)?.[Symbol.dispose]();
     this.#deferred.delete(id);
   }
@@ -324,18 +347,18 @@ export class LocalState {
     for (const run of this.#listeners) run();
   }
 
-  #wake(watchers: ReadonlyMap<string, ReadonlySet<() => void>>, id: string): void {
+  #notify(watchers: ReadonlyMap<string, ReadonlySet<() => void>>, id: string): void {
     for (const run of [...(watchers.get(id) ?? [])]) run();
   }
 }
 
 function watch(watchers: Map<string, Set<() => void>>, id: string, run: () => void): Disposable {
-  const own = (): void => run(); // a function of its own for every watch, should one ask twice
+  const callback = (): void => run(); // wrapped so that one callback can be registered twice
   const set = watchers.get(id) ?? new Set();
-  watchers.set(id, set.add(own));
+  watchers.set(id, set.add(callback));
   return {
     [Symbol.dispose]() {
-      set.delete(own);
+      set.delete(callback);
       if (set.size === 0 && watchers.get(id) === set) watchers.delete(id);
     },
   };

@@ -11,12 +11,15 @@ function serviceMaintenanceId(serviceId: string): string {
   return `${SERVICE_MAINTENANCE}${serviceId}`;
 }
 
-export function isMaintenance(checkId: string): boolean {
+export function isMaintenanceCheck(checkId: string): boolean {
   return checkId === NODE_MAINTENANCE_ID || checkId.startsWith(SERVICE_MAINTENANCE);
 }
 
-/** The critical check that takes a node or one service (`service`) out of use. Ids, names and texts are Consul's. */
-function maintenanceCheck(node: string, reason: string, service: LocalService | undefined): LocalCheck {
+/**
+ * Builds the critical check that puts the node or a service into maintenance. The IDs, names and
+ * texts match Consul.
+ */
+function buildMaintenanceCheck(node: string, reason: string, service: LocalService | undefined): LocalCheck {
   const what = service === undefined ? "node" : "service";
   return {
     node,
@@ -35,30 +38,33 @@ function maintenanceCheck(node: string, reason: string, service: LocalService | 
 
 export interface MaintenanceRequest {
   readonly enable: boolean;
-  /** Empty: Consul's standard text. */
+  /** If empty, Consul's default text is used. */
   readonly reason: string;
   readonly token: string;
 }
 
-export interface MaintenanceParts {
+export interface MaintenanceDeps {
   readonly nodeName: string;
   readonly local: LocalState;
   readonly registrationFiles: RegistrationFiles;
-  /** Milliseconds since 1970. */
+  /** Returns the Unix time in milliseconds. */
   readonly wall: () => number;
 }
 
-/** Puts the node or its services into maintenance, and out of it; it outlives restarts. Consul api-docs, agent: enable maintenance mode. */
+/**
+ * Enables and disables maintenance mode for the node or its services. The mode persists across
+ * restarts.
+ */
 export class Maintenance {
-  readonly #with: MaintenanceParts;
+  readonly #deps: MaintenanceDeps;
 
-  constructor(parts: MaintenanceParts) {
-    this.#with = parts;
+  constructor(deps: MaintenanceDeps) {
+    this.#deps = deps;
   }
 
-  /** Throws `not-found` when there is no such service. */
+  /** Sets a service's maintenance mode. Throws `not-found` if the service does not exist. */
   async service(id: string, request: MaintenanceRequest): Promise<void> {
-    const service = this.#with.local.service(id);
+    const service = this.#deps.local.service(id);
     if (service === undefined) throw new KvorumError("not-found", `No service registered with ID ${goQuote(id)}`);
     await this.#change(serviceMaintenanceId(id), service, request);
   }
@@ -67,23 +73,25 @@ export class Maintenance {
     await this.#change(NODE_MAINTENANCE_ID, undefined, request);
   }
 
-  async restore(kept: { readonly serviceId: string; readonly reason: string; readonly token: string; readonly at: number }): Promise<void> {
-    const { local, registrationFiles, nodeName } = this.#with;
-    const service = local.service(kept.serviceId);
-    if (kept.serviceId !== "" && service === undefined) await registrationFiles.forgetCheck(serviceMaintenanceId(kept.serviceId));
-    else local.setCheck(maintenanceCheck(nodeName, kept.reason, service), kept.token, kept.at);
+  async restore(stored: { readonly serviceId: string; readonly reason: string; readonly token: string; readonly at: number }): Promise<void> {
+    const { local, registrationFiles, nodeName } = this.#deps;
+    const service = local.service(stored.serviceId);
+    if (stored.serviceId !== "" && service === undefined) await registrationFiles.deleteCheck(serviceMaintenanceId(stored.serviceId));
+    else local.setCheck(buildMaintenanceCheck(nodeName, stored.reason, service), stored.token, stored.at);
   }
 
-  /** One that is in maintenance already keeps its reason. */
+  /**
+   * Applies a maintenance request. If maintenance is already enabled, the existing reason is kept.
+   */
   async #change(id: string, service: LocalService | undefined, { enable, reason, token }: MaintenanceRequest): Promise<void> {
-    const { local, registrationFiles, nodeName, wall } = this.#with;
+    const { local, registrationFiles, nodeName, wall } = this.#deps;
     if (enable === (local.check(id) !== undefined)) return;
     if (enable) {
-      local.setCheck(maintenanceCheck(nodeName, reason, service), token);
+      local.setCheck(buildMaintenanceCheck(nodeName, reason, service), token);
       await registrationFiles.saveCheck(id, { kind: "maintenance", serviceId: service?.id ?? "", reason, token, at: wall() });
     } else {
       local.removeCheck(id);
-      await registrationFiles.forgetCheck(id);
+      await registrationFiles.deleteCheck(id);
     }
   }
 }

@@ -1,8 +1,8 @@
 import { CLUSTER_TAG, type PoolMember, statusNumber } from "../../cluster/gossip/index.ts";
 import type { AgentMember } from "../../model/index.ts";
 
-/** A member as Consul's API describes it. Consul api-docs, agent/members. */
-export function describeMember({ name, ip, port, tags, status, protocol, delegate }: PoolMember): AgentMember {
+/** Converts a pool member to the format of Consul's `agent/members` API. */
+export function toAgentMember({ name, ip, port, tags, status, protocol, delegate }: PoolMember): AgentMember {
   return {
     name,
     address: ip,

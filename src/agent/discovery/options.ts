@@ -1,9 +1,9 @@
 import type { Files, GrpcClient, Logger, Platform, Processes, TlsIdentity, WebClient } from "../../lib/platform/index.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import type { Backend } from "../../model/index.ts";
-import type { OwnNode } from "./difference.ts";
+import type { LocalNodeInfo } from "./catalog-diff.ts";
 
-/** The agent's part of the configuration. Durations in milliseconds; 0: the usual one. */
+/** The local agent's settings. Durations are in milliseconds, and 0 selects the default. */
 export interface LocalAgentSettings {
   readonly checkUpdateIntervalMs: number;
   readonly checkOutputMaxBytes: number;
@@ -11,29 +11,35 @@ export interface LocalAgentSettings {
   readonly deregisterMinMs: number;
   readonly reapIntervalMs: number;
   readonly fullSyncIntervalMs: number;
-  /** Checks that clients register may run programs (`enable_script_checks`). */
+  /** Whether clients may register script checks (`enable_script_checks`). */
   readonly remotePrograms: boolean;
-  /** Those of the configuration may (`enable_local_script_checks`, or the former). */
+  /**
+   * Whether the configuration may define script checks (`enable_local_script_checks` or
+   * `enable_script_checks`).
+   */
   readonly localPrograms: boolean;
   readonly sidecarPorts: { readonly min: number; readonly max: number };
 }
 
-/** Services and checks as the configuration has them, keys in its spelling. */
-export interface Definitions {
+/** Raw service and check definitions from the configuration, with configuration-style keys. */
+export interface ConfiguredDefinitions {
   readonly services: readonly JsonValue[];
   readonly checks: readonly JsonValue[];
 }
 
 export interface LocalAgentOptions {
-  readonly node: OwnNode;
+  readonly node: LocalNodeInfo;
   readonly settings: LocalAgentSettings;
-  readonly definitions: Definitions;
-  /** For checks by TLS. `enable_agent_tls_for_checks`. */
+  readonly definitions: ConfiguredDefinitions;
+  /** TLS identity for checks (`enable_agent_tls_for_checks`). */
   readonly identity?: TlsIdentity | undefined;
-  /** The data directory; empty: nothing is kept. */
+  /** The data directory, or empty to disable persistence. */
   readonly folder: string;
   readonly backend: Pick<Backend, "call">;
-  /** `acl.tokens.default`, for services and checks that were registered without a token; the backend adds the agent's where this is empty. */
+  /**
+   * Returns `acl.tokens.default`, for services and checks registered without a token. If it is
+   * empty, the backend uses the agent token.
+   */
   readonly serviceToken?: () => string;
   readonly platform: Pick<Platform, "clock" | "random" | "network"> & {
     readonly files: Files;
@@ -43,6 +49,6 @@ export interface LocalAgentOptions {
   };
   readonly logger: Logger;
   readonly members: () => number;
-  /** Where checks find the Docker Engine, as `DOCKER_HOST` has it. */
+  /** The Docker Engine address for Docker checks, in `DOCKER_HOST` format. */
   readonly dockerHost?: string | undefined;
 }

@@ -1,57 +1,65 @@
 import type { ReadOptions, RequestOf, ResponseOf } from "../../model/index.ts";
-import { type CachedMethod, CacheEntry, type EntryOptions } from "./cache-entry.ts";
+import { type CachedMethod, CacheEntry, type CacheEntryOptions } from "./cache-entry.ts";
 import { CACHE_DEFAULT_WAIT_MS, CACHE_ENTRIES_MAX, CACHE_MAX_BYTES, CACHE_SWEEP_MS, CACHE_TTL_MS } from "./limits.ts";
 
-/** What a client wants of an answer that does not keep itself up to date. */
+/** A client's freshness requirements for entries that are not refreshed in the background. */
 interface Freshness {
   readonly maxAgeMs: number | undefined;
   readonly staleIfErrorMs: number;
   readonly mustRevalidate: boolean;
 }
 
-interface Cached<T> {
+interface CacheResult<T> {
   readonly answer: T;
   readonly hit: boolean;
   readonly ageMs: number;
 }
 
 /**
- * The agent's cache of reads. What is asked once is kept for three days from the last question, and kept up to date in the background; when
- * there is too much of it, what was not asked for longest is given up. Consul api-docs, agent caching.
+ * The agent's LRU cache of read responses. An entry is refreshed in the background and expires
+ * three days after its last use.
  */
 export class ReadCache implements Disposable {
-  readonly #with: EntryOptions;
-  /** In the order of their last use. */
+  readonly #options: CacheEntryOptions;
+  /** Ordered from least to most recently used. */
   readonly #entries = new Map<string, CacheEntry>();
   #bytes = 0;
   #sweep: Disposable | undefined;
 
-  constructor(options: EntryOptions) {
-    this.#with = options;
+  constructor(options: CacheEntryOptions) {
+    this.#options = options;
   }
 
   get size(): number {
     return this.#entries.size;
   }
 
-  /** `hit`: it was there; `ageMs`: how long ago it was known to be true. Rejects as the backend does. */
-  async get<M extends CachedMethod>(method: M, request: RequestOf<M>, wish: Freshness, onCancel: (cancel: () => void) => void): Promise<Cached<ResponseOf<M>>> {
-    const { minIndex, waitMs } = blockingOf(request);
+  /**
+   * Returns the response, whether it was a cache hit, and its age. Rejects with the backend's
+   * error.
+   */
+  async get<M extends CachedMethod>(
+    method: M,
+    request: RequestOf<M>,
+    freshness: Freshness,
+    onCancel: (cancel: () => void) => void,
+  ): Promise<CacheResult<ResponseOf<M>>> {
+    const { minIndex, waitMs } = getBlockingOptions(request);
     const authorized = this.#withEffectiveToken(request);
-    let entry = this.#entryOf(method, authorized);
-    if (entry.needsReauthorization && !isTooOld(entry, wish)) {
+    let entry = this.#getOrCreateEntry(method, authorized);
+    if (entry.needsReauthorization && !isTooOld(entry, freshness)) {
       await entry.reauthorize();
       // The entry may have been evicted since its response arrived.
-      entry = this.#entryOf(method, authorized);
+      entry = this.#getOrCreateEntry(method, authorized);
     }
-    if (entry.answer !== undefined && (minIndex === 0 || entry.index > minIndex) && !isTooOld(entry, wish)) return cached(entry, true);
+    if (entry.answer !== undefined && (minIndex === 0 || entry.index > minIndex) && !isTooOld(entry, freshness)) return toCacheResult(entry, true);
     try {
       await entry.next(entry.refreshed ? minIndex : 0, waitMs, onCancel);
     } catch (error) {
-      if (entry.answer === undefined || wish.staleIfErrorMs === 0 || entry.ageMs > wish.staleIfErrorMs) throw error;
-      return cached(entry, true);
+      if (entry.answer === undefined || freshness.staleIfErrorMs === 0 || entry.ageMs > freshness.staleIfErrorMs) throw error;
+      return toCacheResult(entry, true);
     }
-    return cached(entry, false);
+    return toCacheResult(entry, false);
   }
 
   [Symbol.dispose](): void {
@@ -63,15 +71,15 @@ export class ReadCache implements Disposable {
   /** Fills in the default token first, so that it is part of the key and of every refresh. */
   #withEffectiveToken<R extends object>(request: R): R {
     const { options } = request as { readonly options?: ReadOptions };
-    const { acl } = this.#with;
+    const { acl } = this.#options;
     return acl === undefined || options?.token !== "" ? request : { ...request, options: { ...options, token: acl.defaultToken() } };
   }
 
-  #entryOf<M extends CachedMethod>(method: M, request: RequestOf<M>): CacheEntry<M> {
-    const key = keyOf(method, request);
-    // What is kept under a key was made for its method.
+  #getOrCreateEntry<M extends CachedMethod>(method: M, request: RequestOf<M>): CacheEntry<M> {
+    const key = buildCacheKey(method, request);
+    // The key includes the method, so the cast is safe.
     const cachedEntry = this.#entries.get(key) as CacheEntry<M> | undefined;
-    const entry = cachedEntry ?? new CacheEntry(method, request, this.#with, (growth) => this.#resized(growth));
+    const entry = cachedEntry ?? new CacheEntry(method, request, this.#options, (growth) => this.#resized(growth));
     if (cachedEntry === undefined) {
       // Evicts before inserting, so that the new entry cannot be the victim.
       this.#bytes += entry.bytes;
@@ -79,8 +87,8 @@ export class ReadCache implements Disposable {
     }
     this.#entries.delete(key);
     this.#entries.set(key, entry as unknown as CacheEntry);
-    entry.usedAt = this.#with.clock.now();
-    this.#sweep ??= this.#with.clock.after(CACHE_SWEEP_MS, () => this.#sweepOut());
+    entry.usedAt = this.#options.clock.now();
+    this.#sweep ??= this.#options.clock.after(CACHE_SWEEP_MS, () => this.#evictExpired());
     return entry;
   }
 
@@ -103,34 +111,38 @@ export class ReadCache implements Disposable {
     entry.close();
   }
 
-  #sweepOut(): void {
-    const oldest = this.#with.clock.now() - CACHE_TTL_MS;
+  #evictExpired(): void {
+    const oldest = this.#options.clock.now() - CACHE_TTL_MS;
     for (const [key, entry] of this.#entries) {
       if (entry.usedAt > oldest) break;
       if (!entry.waitedFor) this.#evict(key, entry);
     }
-    this.#sweep = this.#entries.size === 0 ? undefined : this.#with.clock.after(CACHE_SWEEP_MS, () => this.#sweepOut());
+    this.#sweep = this.#entries.size === 0 ? undefined : this.#options.clock.after(CACHE_SWEEP_MS, () => this.#evictExpired());
   }
 }
 
-/** Answers that keep themselves up to date are never too old. */
+/**
+ * Reports whether an entry is too old for the client. Entries that are refreshed in the background
+ * never are.
+ */
 function isTooOld(entry: CacheEntry<CachedMethod>, { maxAgeMs, mustRevalidate }: Freshness): boolean {
   return !entry.refreshed && (mustRevalidate || (maxAgeMs !== undefined && entry.ageMs > maxAgeMs));
 }
 
-function cached<M extends CachedMethod>(entry: CacheEntry<M>, hit: boolean): Cached<ResponseOf<M>> {
-  // There is one: it was there, or was waited for; of a query that is not there, it is `undefined`.
+function toCacheResult<M extends CachedMethod>(entry: CacheEntry<M>, hit: boolean): CacheResult<ResponseOf<M>> {
+  // The response was either cached or awaited. It is `undefined` only for a prepared query that
+  // does not exist.
   return { answer: entry.answer as ResponseOf<M>, hit, ageMs: entry.ageMs };
 }
 
-/** How the answer is waited for is no part of what is asked. */
-function keyOf(method: CachedMethod, request: object): string {
+/** Builds the cache key, which excludes the blocking and consistency options. */
+function buildCacheKey(method: CachedMethod, request: object): string {
   const { options } = request as { readonly options?: ReadOptions };
-  const kept = options && { datacenter: options.datacenter, token: options.token, filter: options.filter };
-  return `${method} ${JSON.stringify({ ...request, options: kept })}`;
+  const keyOptions = options && { datacenter: options.datacenter, token: options.token, filter: options.filter };
+  return `${method} ${JSON.stringify({ ...request, options: keyOptions })}`;
 }
 
-function blockingOf(request: object): { readonly minIndex: number; readonly waitMs: number } {
+function getBlockingOptions(request: object): { readonly minIndex: number; readonly waitMs: number } {
   const { options } = request as { readonly options?: ReadOptions };
   return { minIndex: options?.minIndex ?? 0, waitMs: options?.maxWaitMs || CACHE_DEFAULT_WAIT_MS };
 }

@@ -11,34 +11,37 @@ export interface ReaperOptions {
   readonly local: LocalState;
   readonly runs: CheckRuns;
   readonly deregister: (serviceId: string) => Promise<void>;
-  /** How often it looks; 0: the usual interval. */
+  /** Interval between scans, or 0 for the default. */
   readonly intervalMs: number;
 }
 
-/** Takes services out whose check has been critical for as long as its definition bears (`deregister_critical_service_after`). */
+/**
+ * Deregisters services whose check has been critical for longer than
+ * `deregister_critical_service_after`.
+ */
 export class Reaper implements Disposable {
-  readonly #with: ReaperOptions;
+  readonly #options: ReaperOptions;
   #timer: Disposable | undefined;
 
   constructor(options: ReaperOptions) {
-    this.#with = options;
-    this.#wait();
+    this.#options = options;
+    this.#scheduleNext();
   }
 
   [Symbol.dispose](): void {
     this.#timer?.[Symbol.dispose]();
   }
 
-  #wait(): void {
-    const { clock, intervalMs } = this.#with;
+  #scheduleNext(): void {
+    const { clock, intervalMs } = this.#options;
     this.#timer = clock.after(intervalMs > 0 ? intervalMs : REAP_INTERVAL_MS, () => {
       this.#reap();
-      this.#wait();
+      this.#scheduleNext();
     });
   }
 
   #reap(): void {
-    const { runs, local, clock, logger, deregister } = this.#with;
+    const { runs, local, clock, logger, deregister } = this.#options;
     for (const { id, afterMs } of runs.reapable()) {
       const entry = local.checkEntry(id);
       if (entry?.criticalSince === undefined || entry.value.serviceId === "" || clock.now() - entry.criticalSince <= afterMs) continue;
@@ -46,7 +49,7 @@ export class Reaper implements Disposable {
       logger.info("Check has been critical for too long, deregistering its service", { check: id, service, afterMs });
       deregister(service).catch((error: unknown) => {
         passBugs(error);
-        logger.error("Cannot deregister a service", { service, error: messageOf(error) });
+        logger.error("Failed to deregister service", { service, error: messageOf(error) });
       });
     }
   }

@@ -12,152 +12,158 @@ import {
   encodeServiceDefinition,
   type ServiceDefinition,
 } from "../../model/index.ts";
-import { FILES_AT_ONCE } from "./limits.ts";
+import { REGISTRATION_FILE_CONCURRENCY } from "./limits.ts";
 
-export interface KeptService {
+export interface PersistedService {
   readonly definition: ServiceDefinition;
-  /** Its checks, with their settled ids. */
+  /** The service's checks, with resolved IDs. */
   readonly checks: readonly CheckDefinition[];
-  /** It came with another service, and goes with it. */
+  /** Whether this is a sidecar, which is registered and deregistered with its parent service. */
   readonly sidecar: boolean;
-  /** Whether the task runner registered it; `undefined` in files of versions that did not say. */
+  /** Whether the task runner registered the service; `undefined` in files from older versions. */
   readonly isTask?: boolean | undefined;
-  /** When it and each of the checks were registered, in milliseconds since 1970; 0: by a version that did not say. */
+  /**
+   * Registration times of the service and of each check, as Unix time in milliseconds; 0 in files
+   * from older versions.
+   */
   readonly at: number;
   readonly checksAt: readonly number[];
 }
 
-/** A check that is no part of a service that is kept: what it does, or that it stands for maintenance. */
-export type KeptCheck =
+/** A check that is not part of a persisted service: a definition or a maintenance marker. */
+export type PersistedCheck =
   | { readonly kind: "check"; readonly definition: CheckDefinition; readonly at: number }
   | { readonly kind: "maintenance"; readonly serviceId: string; readonly reason: string; readonly token: string; readonly at: number };
 
-/** The last report of a TTL check. */
-export interface KeptReport {
+/** The last update of a TTL check. */
+export interface PersistedTtlReport {
   readonly checkId: string;
   readonly status: string;
   readonly output: string;
-  /** Milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly expires: number;
 }
 
 /**
- * What was registered with this agent while it ran, in files of the data directory: `services/` (each with its checks), `checks/` and
- * `checks/state/`. Without a data directory nothing is kept.
+ * Persists runtime registrations in the data directory: `services/` (each with its checks),
+ * `checks/` and `checks/state/`. Does nothing without a data directory.
  */
 export class RegistrationFiles {
-  readonly #folder: string;
+  readonly #dataDir: string;
   readonly #files: Files;
   readonly #logger: Logger;
-  /** The last write of each file: two of one file come one after the other. */
+  /** The latest operation on each file, used to serialize operations. */
   readonly #writing = new Map<string, Promise<void>>();
-  readonly #made = new Set<string>();
-  /** The write of each file that waits for the one under way: what is saved meanwhile goes with it. */
-  readonly #next = new Map<string, { content: JsonObject; readonly done: Promise<void> }>();
-  /** Files that are there, or will be. */
-  readonly #there = new Set<string>();
+  readonly #createdDirs = new Set<string>();
+  /** The queued write of each file. Later saves are coalesced into it. */
+  readonly #queuedWrites = new Map<string, { content: JsonObject; readonly done: Promise<void> }>();
+  /** Files that exist or are about to be written. */
+  readonly #knownFiles = new Set<string>();
 
-  constructor(where: { readonly folder: string; readonly files: Files; readonly logger: Logger }) {
-    this.#folder = where.folder;
-    this.#files = where.files;
-    this.#logger = where.logger;
+  constructor(options: { readonly folder: string; readonly files: Files; readonly logger: Logger }) {
+    this.#dataDir = options.folder;
+    this.#files = options.files;
+    this.#logger = options.logger;
   }
 
-  saveService(id: string, { definition, checks, sidecar, isTask, at, checksAt }: KeptService): Promise<void> {
-    const said = { Service: encodeServiceDefinition(definition), Checks: checks.map(encodeCheckDefinition), Sidecar: sidecar };
-    return this.#save("services", id, { ...said, Task: isTask ?? null, Registered: at, ChecksRegistered: checksAt });
+  saveService(id: string, { definition, checks, sidecar, isTask, at, checksAt }: PersistedService): Promise<void> {
+    const fields = { Service: encodeServiceDefinition(definition), Checks: checks.map(encodeCheckDefinition), Sidecar: sidecar };
+    return this.#save("services", id, { ...fields, Task: isTask ?? null, Registered: at, ChecksRegistered: checksAt });
   }
 
-  forgetService(id: string): Promise<void> {
-    return this.#forget("services", id);
+  deleteService(id: string): Promise<void> {
+    return this.#delete("services", id);
   }
 
-  saveCheck(id: string, check: KeptCheck): Promise<void> {
+  saveCheck(id: string, check: PersistedCheck): Promise<void> {
     if (check.kind === "check") return this.#save("checks", id, { Check: encodeCheckDefinition(check.definition), Registered: check.at });
     return this.#save("checks", id, { Maintenance: { ServiceID: check.serviceId, Reason: check.reason, Token: check.token }, Registered: check.at });
   }
 
-  async forgetCheck(id: string): Promise<void> {
-    await this.#forget("checks", id);
-    await this.#forget("checks/state", id);
+  async deleteCheck(id: string): Promise<void> {
+    await this.#delete("checks", id);
+    await this.#delete("checks/state", id);
   }
 
-  saveReport(report: KeptReport): Promise<void> {
+  saveReport(report: PersistedTtlReport): Promise<void> {
     const { checkId, status, output, expires } = report;
     return this.#save("checks/state", checkId, { CheckID: checkId, Status: status, Output: output, Expires: expires });
   }
 
-  services(): Promise<readonly KeptService[]> {
+  services(): Promise<readonly PersistedService[]> {
     return this.#load("services", ({ Service, Checks, Sidecar, Task, Registered, ChecksRegistered }) => ({
       definition: decodeServiceDefinition(Service ?? null),
       checks: isJsonArray(Checks) ? Checks.map(decodeCheckDefinition) : [],
       sidecar: Sidecar === true,
       isTask: typeof Task === "boolean" ? Task : undefined,
-      at: timeOf(Registered),
-      checksAt: isJsonArray(ChecksRegistered) ? ChecksRegistered.map(timeOf) : [],
+      at: toTimestamp(Registered),
+      checksAt: isJsonArray(ChecksRegistered) ? ChecksRegistered.map(toTimestamp) : [],
     }));
   }
 
-  checks(): Promise<readonly KeptCheck[]> {
-    return this.#load("checks", (kept): KeptCheck => {
-      const maintenance = kept["Maintenance"];
-      const at = timeOf(kept["Registered"]);
-      if (!isJsonObject(maintenance)) return { kind: "check", definition: decodeCheckDefinition(kept["Check"] ?? null), at };
+  checks(): Promise<readonly PersistedCheck[]> {
+    return this.#load("checks", (stored): PersistedCheck => {
+      const maintenance = stored["Maintenance"];
+      const at = toTimestamp(stored["Registered"]);
+      if (!isJsonObject(maintenance)) return { kind: "check", definition: decodeCheckDefinition(stored["Check"] ?? null), at };
       const { ServiceID, Reason, Token } = maintenance;
-      return { kind: "maintenance", serviceId: textOf(ServiceID), reason: textOf(Reason), token: textOf(Token), at };
+      return { kind: "maintenance", serviceId: asString(ServiceID), reason: asString(Reason), token: asString(Token), at };
     });
   }
 
-  reports(): Promise<readonly KeptReport[]> {
+  reports(): Promise<readonly PersistedTtlReport[]> {
     return this.#load("checks/state", ({ CheckID, Status, Output, Expires }) => ({
-      checkId: textOf(CheckID),
-      status: textOf(Status),
-      output: textOf(Output),
+      checkId: asString(CheckID),
+      status: asString(Status),
+      output: asString(Output),
       expires: Number(Expires),
     }));
   }
 
-  /** Waits until what was to be written has been. */
+  /** Waits for pending writes. */
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#writing.values());
   }
 
   #save(folder: string, id: string, content: JsonObject): Promise<void> {
-    if (this.#folder === "") return Promise.resolve();
-    const path = this.#pathOf(folder, id);
-    this.#there.add(path);
-    const waiting = this.#next.get(path);
+    if (this.#dataDir === "") return Promise.resolve();
+    const path = this.#getPath(folder, id);
+    this.#knownFiles.add(path);
+    const waiting = this.#queuedWrites.get(path);
     if (waiting !== undefined) {
       waiting.content = content;
       return waiting.done;
     }
-    const done = this.#inTurn(path, async () => {
-      if (this.#next.get(path) === next) this.#next.delete(path);
-      if (!this.#made.has(folder)) await this.#files.makeFolder(`${this.#folder}/${folder}`, { private: true });
-      this.#made.add(folder);
+    const done = this.#runSerialized(path, async () => {
+      if (this.#queuedWrites.get(path) === next) this.#queuedWrites.delete(path);
+      if (!this.#createdDirs.has(folder)) await this.#files.makeFolder(`${this.#dataDir}/${folder}`, { private: true });
+      this.#createdDirs.add(folder);
       await this.#files.replace(path, Buffer.from(`${writeJson(next.content)}\n`));
     });
     const next = { content, done };
-    this.#next.set(path, next);
+    this.#queuedWrites.set(path, next);
     return done;
   }
 
-  async #forget(folder: string, id: string): Promise<void> {
-    const path = this.#pathOf(folder, id);
-    if (!this.#there.delete(path)) return;
-    this.#next.delete(path); // what is saved from now on comes after the removal
-    await this.#inTurn(path, () => this.#files.remove(path));
+  async #delete(folder: string, id: string): Promise<void> {
+    const path = this.#getPath(folder, id);
+    if (!this.#knownFiles.delete(path)) return;
+    this.#queuedWrites.delete(path); // later saves must run after the removal
+    await this.#runSerialized(path, () => this.#files.remove(path));
   }
 
-  /** A file is named after its id's hash: ids may hold what file names may not. */
-  #pathOf(folder: string, id: string): string {
-    return `${this.#folder}/${folder}/${createHash("sha256").update(id).digest("hex")}`;
+  /**
+   * Names the file after the hash of the ID, because IDs may contain characters that file names
+   * cannot.
+   */
+  #getPath(folder: string, id: string): string {
+    return `${this.#dataDir}/${folder}/${createHash("sha256").update(id).digest("hex")}`;
   }
 
-  async #inTurn(path: string, work: () => Promise<void>): Promise<void> {
+  async #runSerialized(path: string, work: () => Promise<void>): Promise<void> {
     const before = this.#writing.get(path) ?? Promise.resolve();
     const result = before.then(work);
-    const settled = result.catch(() => undefined); // whoever asked for it hears of it
+    const settled = result.catch(() => undefined); // the caller receives the error
     this.#writing.set(path, settled);
     try {
       await result;
@@ -166,21 +172,21 @@ export class RegistrationFiles {
     }
   }
 
-  /** A file that cannot be read stops nothing: it is told, and left where it is. */
-  async #load<T>(folder: string, decode: (kept: JsonObject) => T): Promise<readonly T[]> {
-    if (this.#folder === "") return [];
-    const names = (await this.#files.list(`${this.#folder}/${folder}`)).filter((name) => /^[0-9a-f]{64}$/.test(name));
-    const found = await eachAtOnce(names, FILES_AT_ONCE, async (name): Promise<readonly T[]> => {
-      const path = `${this.#folder}/${folder}/${name}`;
+  /** Loads all files in a directory. A file that cannot be decoded is logged and left in place. */
+  async #load<T>(folder: string, decode: (stored: JsonObject) => T): Promise<readonly T[]> {
+    if (this.#dataDir === "") return [];
+    const names = (await this.#files.list(`${this.#dataDir}/${folder}`)).filter((name) => /^[0-9a-f]{64}$/.test(name));
+    const found = await eachAtOnce(names, REGISTRATION_FILE_CONCURRENCY, async (name): Promise<readonly T[]> => {
+      const path = `${this.#dataDir}/${folder}/${name}`;
       const bytes = await this.#files.read(path);
       if (bytes === undefined) return [];
-      this.#there.add(path);
+      this.#knownFiles.add(path);
       try {
         const value = parseJson(bytes.toString("utf8"));
-        if (!isJsonObject(value)) throw new Error("it holds no object");
+        if (!isJsonObject(value)) throw new Error("expected a JSON object");
         return [decode(value)];
       } catch (error) {
-        this.#logger.warn("Cannot restore from a file, ignoring it", { file: path, error: messageOf(error) });
+        this.#logger.warn("Failed to restore registration file, ignoring it", { file: path, error: messageOf(error) });
         return [];
       }
     });
@@ -188,10 +194,10 @@ export class RegistrationFiles {
   }
 }
 
-function timeOf(value: unknown): number {
+function toTimestamp(value: unknown): number {
   return typeof value === "number" && Number.isSafeInteger(value) && value > 0 ? value : 0;
 }
 
-function textOf(value: unknown): string {
+function asString(value: unknown): string {
   return typeof value === "string" ? value : "";
 }

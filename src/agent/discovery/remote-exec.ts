@@ -6,20 +6,23 @@ import { isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.
 import { parseWholeJson } from "../../lib/util/json-parse.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { Backend, Consistency } from "../../model/index.ts";
-import { REMOTE_EXEC_NO_CODE, REMOTE_EXEC_WAIT_MAX_MS, REMOTE_EXEC_WAIT_MIN_MS, REMOTE_EXECS_AT_ONCE } from "./limits.ts";
+import { REMOTE_EXEC_CONCURRENCY, REMOTE_EXEC_START_FAILED_CODE, REMOTE_EXEC_WAIT_MAX_MS, REMOTE_EXEC_WAIT_MIN_MS } from "./limits.ts";
 import { RemoteOutput } from "./remote-output.ts";
 
 export interface RemoteExecOptions {
   readonly nodeName: string;
   readonly backend: Pick<Backend, "call">;
   readonly clock: Clock;
-  /** Missing where the platform has none: what is asked for then ends with a code that says it was not run. */
+  /**
+   * `undefined` if the platform cannot run processes. Every job then reports the start-failure exit
+   * code.
+   */
   readonly processes: Processes | undefined;
   readonly logger: Logger;
 }
 
-/** Where a job lies and where its answers go: below `prefix/session`. */
-interface Place {
+/** The KV location of a job and its results: under `prefix/session`. */
+interface JobLocation {
   readonly prefix: string;
   readonly session: string;
 }
@@ -28,36 +31,40 @@ interface Job {
   readonly command: string;
   readonly args: readonly string[];
   readonly script: Uint8Array;
-  /** Without output for so long, a sign of life is sent. */
+  /** A heartbeat is sent after this long without output. */
   readonly waitMs: number;
 }
 
 /**
- * Runs what `exec` asks for on this node: an event names a prefix and a session, the job lies in the store there, and acknowledgement, output and exit
- * code go back as keys that the session holds, so that all of it goes with the session. Consul docs, exec; the keys are Consul's.
+ * Runs `exec` jobs on this node. An event names a KV prefix and a session under which the job is
+ * stored. The acknowledgement, output and exit code are written back as keys locked by the session,
+ * so they are deleted with it. The key layout matches Consul.
  */
 export class RemoteExec implements AsyncDisposable {
-  readonly #with: RemoteExecOptions;
+  readonly #options: RemoteExecOptions;
   readonly #scope: Scope;
-  /** Ends each program that runs; a set of our own, since listeners on one signal are dear. */
+  /**
+   * Callbacks that kill the running commands. A set is cheaper than many listeners on one abort
+   * signal.
+   */
   readonly #stops = new Set<() => void>();
   #running = 0;
 
   constructor(options: RemoteExecOptions) {
-    this.#with = options;
+    this.#options = options;
     this.#scope = new Scope((_name, error) => options.logger.error("Remote exec failed", { error: messageOf(error) }));
   }
 
-  /** Takes what came with the event. What cannot be read, or is too much at once, is told in the log. */
-  take({ id, payload }: { readonly id: string; readonly payload: Uint8Array }): void {
-    const { logger } = this.#with;
-    const place = placeOf(payload);
-    if (place === undefined) return logger.error("Cannot read a remote exec event", { id });
-    if (this.#running >= REMOTE_EXECS_AT_ONCE) return logger.warn("Too many remote execs at once, ignoring this one", { id });
+  /** Handles an exec event. Logs and drops it if it is malformed or too many jobs are running. */
+  handleEvent({ id, payload }: { readonly id: string; readonly payload: Uint8Array }): void {
+    const { logger } = this.#options;
+    const location = parseJobLocation(payload);
+    if (location === undefined) return logger.error("Failed to decode remote exec event", { id });
+    if (this.#running >= REMOTE_EXEC_CONCURRENCY) return logger.warn("Too many concurrent remote execs, ignoring this one", { id });
     this.#running += 1;
     this.#scope.spawn(`remote exec ${id}`, async (signal) => {
       try {
-        await this.#run(place, signal);
+        await this.#run(location, signal);
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
         logger.error("Remote exec failed", { id, error: error.message });
@@ -72,35 +79,38 @@ export class RemoteExec implements AsyncDisposable {
     return this.#scope[Symbol.asyncDispose]();
   }
 
-  async #run(place: Place, signal: AbortSignal): Promise<void> {
-    const { logger } = this.#with;
-    const job = await this.#job(place);
-    if (job === undefined) return logger.error("Remote exec event has no readable job", { session: place.session });
-    if (!(await this.#write(place, "ack", Buffer.alloc(0)))) return;
-    logger.debug("Remote exec begins", { session: place.session });
-    const code = await this.#execute(place, job, signal);
-    if (!signal.aborted) await this.#write(place, "exit", Buffer.from(String(code)));
+  async #run(location: JobLocation, signal: AbortSignal): Promise<void> {
+    const { logger } = this.#options;
+    const job = await this.#readJob(location);
+    if (job === undefined) return logger.error("Remote exec event has no readable job", { session: location.session });
+    if (!(await this.#write(location, "ack", Buffer.alloc(0)))) return;
+    logger.debug("Starting remote exec", { session: location.session });
+    const code = await this.#execute(location, job, signal);
+    if (!signal.aborted) await this.#write(location, "exit", Buffer.from(String(code)));
   }
 
-  /** Any server's copy will do, since the asker waits a little before the event; the leader's when it is not there yet. */
-  async #job(place: Place): Promise<Job | undefined> {
-    const key = utf8ToByteString(posix.join(place.prefix, place.session, "job"));
+  /**
+   * Reads the job. Tries a stale read first, since the client waits briefly before firing the
+   * event, and falls back to the leader.
+   */
+  async #readJob(location: JobLocation): Promise<Job | undefined> {
+    const key = utf8ToByteString(posix.join(location.prefix, location.session, "job"));
     for (const consistency of ["stale", "default"] satisfies Consistency[]) {
       const options = { datacenter: "", token: "", consistency, maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" };
-      const { value } = await this.#with.backend.call("KV.Get", { key, options });
-      if (value !== undefined) return jobOf(byteStringToUtf8(value.value));
+      const { value } = await this.#options.backend.call("KV.Get", { key, options });
+      if (value !== undefined) return parseJob(byteStringToUtf8(value.value));
     }
     return undefined;
   }
 
-  /** Runs it and sends its output as it comes; gives the exit code. */
-  async #execute(place: Place, job: Job, agentStops: AbortSignal): Promise<number> {
-    const { processes, clock } = this.#with;
-    if (processes === undefined) return REMOTE_EXEC_NO_CODE;
+  /** Runs the job, streams its output and returns the exit code. */
+  async #execute(location: JobLocation, job: Job, shutdownSignal: AbortSignal): Promise<number> {
+    const { processes, clock } = this.#options;
+    if (processes === undefined) return REMOTE_EXEC_START_FAILED_CODE;
     const end = new AbortController();
     const stop = (): void => end.abort();
     this.#stops.add(stop);
-    if (agentStops.aborted) stop();
+    if (shutdownSignal.aborted) stop();
     const output = new RemoteOutput(clock, job.waitMs);
     try {
       await using script = job.script.length === 0 ? undefined : await processes.scriptFile(job.script);
@@ -108,13 +118,13 @@ export class RemoteExec implements AsyncDisposable {
       const ended = processes
         .run({ command, timeoutMs: undefined, keepBytes: 0, signal: end.signal, onOutput: (chunk) => output.add(chunk) })
         .finally(() => output.end());
-      const sent = this.#send(place, output).catch((error: unknown) => {
+      const sent = this.#send(location, output).catch((error: unknown) => {
         stop();
         throw error;
       });
       const [outcome, allSent] = await Promise.allSettled([ended, sent]);
       if (allSent.status === "rejected") throw allSent.reason;
-      if (outcome.status === "rejected") return REMOTE_EXEC_NO_CODE;
+      if (outcome.status === "rejected") return REMOTE_EXEC_START_FAILED_CODE;
       return outcome.value.exitCode ?? -1;
     } finally {
       this.#stops.delete(stop);
@@ -122,30 +132,30 @@ export class RemoteExec implements AsyncDisposable {
     }
   }
 
-  /** Rejects with `unavailable` when the asker's session is gone: then nobody reads on. */
-  async #send(place: Place, output: RemoteOutput): Promise<void> {
+  /** Uploads the output. Rejects with `unavailable` if the client's session has ended. */
+  async #send(location: JobLocation, output: RemoteOutput): Promise<void> {
     for (let number = 0; ; number++) {
       const chunk = await output.next();
       if (chunk === undefined) return;
       const key = `out/${number.toString(16).padStart(5, "0")}`;
-      if (!(await this.#write(place, key, chunk))) throw new KvorumError("unavailable", "The client of a remote exec has gone");
+      if (!(await this.#write(location, key, chunk))) throw new KvorumError("unavailable", "The remote exec client's session has ended");
     }
   }
 
-  async #write({ prefix, session }: Place, name: string, value: Uint8Array): Promise<boolean> {
-    const key = utf8ToByteString(posix.join(prefix, session, this.#with.nodeName, name));
-    return this.#with.backend.call("KV.Apply", { write: { verb: "lock", key, value, flags: 0n, session }, options: { datacenter: "", token: "" } });
+  async #write({ prefix, session }: JobLocation, name: string, value: Uint8Array): Promise<boolean> {
+    const key = utf8ToByteString(posix.join(prefix, session, this.#options.nodeName, name));
+    return this.#options.backend.call("KV.Apply", { write: { verb: "lock", key, value, flags: 0n, session }, options: { datacenter: "", token: "" } });
   }
 }
 
-function placeOf(payload: Uint8Array): Place | undefined {
-  const event = objectOf(Buffer.from(payload).toString("utf8"));
+function parseJobLocation(payload: Uint8Array): JobLocation | undefined {
+  const event = tryParseObject(Buffer.from(payload).toString("utf8"));
   const { Prefix: prefix, Session: session } = event ?? {};
   return typeof prefix === "string" && typeof session === "string" && session !== "" ? { prefix, session } : undefined;
 }
 
-function jobOf(text: string): Job | undefined {
-  const spec = objectOf(text);
+function parseJob(text: string): Job | undefined {
+  const spec = tryParseObject(text);
   if (spec === undefined) return undefined;
   const { Command: command, Args: args, Script: script, Wait: waitNs } = spec;
   const words = isJsonArray(args) ? args : [];
@@ -159,11 +169,11 @@ function jobOf(text: string): Job | undefined {
   };
 }
 
-function objectOf(text: string): JsonObject | undefined {
+function tryParseObject(text: string): JsonObject | undefined {
   try {
     const value = parseWholeJson(text);
     return isJsonObject(value) ? value : undefined;
   } catch {
-    return undefined; // told by whoever asked
+    return undefined; // the caller logs the error
   }
 }

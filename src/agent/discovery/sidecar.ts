@@ -1,7 +1,10 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { CheckDefinition, LocalService, ServiceDefinition } from "../../model/index.ts";
 
-/** Ports that are given to sidecars which ask for none, both ends included. Consul's `sidecar_min_port`, `sidecar_max_port`. */
+/**
+ * Inclusive port range for sidecars that do not specify a port (`sidecar_min_port`,
+ * `sidecar_max_port`).
+ */
 export interface SidecarPorts {
   readonly min: number;
   readonly max: number;
@@ -12,31 +15,31 @@ export function sidecarId(serviceId: string): string {
 }
 
 /**
- * The proxy that is registered along with a service that asks for a sidecar: what it does not say comes from the service, and a port from the
- * range. Throws `internal` when none is left. Consul docs, sidecar service registration.
+ * Builds the sidecar proxy definition for a service. Unset fields are inherited from the service,
+ * and the port is allocated from the range. Throws `internal` if the range is exhausted.
  */
-export function sidecarOf(parent: ServiceDefinition, services: readonly LocalService[], ports: SidecarPorts): ServiceDefinition | undefined {
-  const said = parent.connect?.sidecar;
-  if (said === undefined) return undefined;
+export function buildSidecarDefinition(parent: ServiceDefinition, services: readonly LocalService[], ports: SidecarPorts): ServiceDefinition | undefined {
+  const sidecar = parent.connect?.sidecar;
+  if (sidecar === undefined) return undefined;
   const parentId = parent.id || parent.name;
   const id = sidecarId(parentId);
-  const proxy = said.proxy ?? {};
+  const proxy = sidecar.proxy ?? {};
   const host = textOr(proxy["LocalServiceAddress"], "127.0.0.1");
-  const port = said.port > 0 ? said.port : freePort(id, services, ports);
-  const address = said.address || parent.address;
+  const port = sidecar.port > 0 ? sidecar.port : allocatePort(id, services, ports);
+  const address = sidecar.address || parent.address;
   const { DestinationServiceName, DestinationServiceID, LocalServiceAddress: _host, LocalServicePort, ...rest } = proxy;
   const localPort = typeof LocalServicePort === "number" && LocalServicePort > 0 ? LocalServicePort : parent.port;
   return {
-    ...said,
-    kind: said.kind || "connect-proxy",
+    ...sidecar,
+    kind: sidecar.kind || "connect-proxy",
     id,
-    name: said.name || `${parent.name}-sidecar-proxy`,
+    name: sidecar.name || `${parent.name}-sidecar-proxy`,
     address,
     port,
-    tags: said.tags === undefined || said.tags.length === 0 ? parent.tags : said.tags,
-    meta: Object.keys(said.meta ?? {}).length === 0 ? parent.meta : said.meta,
-    token: said.token || parent.token,
-    connect: said.connect && { native: said.connect.native, sidecar: undefined },
+    tags: sidecar.tags === undefined || sidecar.tags.length === 0 ? parent.tags : sidecar.tags,
+    meta: Object.keys(sidecar.meta ?? {}).length === 0 ? parent.meta : sidecar.meta,
+    token: sidecar.token || parent.token,
+    connect: sidecar.connect && { native: sidecar.connect.native, sidecar: undefined },
     proxy: {
       DestinationServiceName: textOr(DestinationServiceName, parent.name),
       DestinationServiceID: textOr(DestinationServiceID, parentId),
@@ -46,20 +49,22 @@ export function sidecarOf(parent: ServiceDefinition, services: readonly LocalSer
       MeshGateway: rest["MeshGateway"] ?? {},
       Expose: rest["Expose"] ?? {},
     },
-    checks: said.checks.length > 0 ? said.checks : usualChecks({ parentId, target: `${bracketed(address || host)}:${port}` }),
+    checks: sidecar.checks.length > 0 ? sidecar.checks : buildDefaultChecks({ parentId, target: `${bracketIpv6(address || host)}:${port}` }),
   };
 }
 
-/** That the proxy listens, and that what it stands for is well. */
-function usualChecks({ parentId, target }: { readonly parentId: string; readonly target: string }): readonly CheckDefinition[] {
+/**
+ * Returns the default sidecar checks: a TCP check of the proxy and an alias of the parent service.
+ */
+function buildDefaultChecks({ parentId, target }: { readonly parentId: string; readonly target: string }): readonly CheckDefinition[] {
   return [
-    { ...NO_CHECK, name: "Connect Sidecar Listening", tcp: target, intervalMs: 10_000 },
-    { ...NO_CHECK, name: `Connect Sidecar Aliasing ${parentId}`, aliasService: parentId },
+    { ...EMPTY_CHECK_DEFINITION, name: "Connect Sidecar Listening", tcp: target, intervalMs: 10_000 },
+    { ...EMPTY_CHECK_DEFINITION, name: `Connect Sidecar Aliasing ${parentId}`, aliasService: parentId },
   ];
 }
 
-/** A definition that says nothing. */
-export const NO_CHECK: CheckDefinition = {
+/** A check definition with every field unset. */
+export const EMPTY_CHECK_DEFINITION: CheckDefinition = {
   id: "",
   name: "",
   notes: "",
@@ -88,8 +93,10 @@ export const NO_CHECK: CheckDefinition = {
   outputMaxBytes: 0,
 };
 
-/** The one it has already, or the first that no service of this agent has. */
-function freePort(id: string, services: readonly LocalService[], { min, max }: SidecarPorts): number {
+/**
+ * Returns the sidecar's current port, or the first port in the range that no local service uses.
+ */
+function allocatePort(id: string, services: readonly LocalService[], { min, max }: SidecarPorts): number {
   const within = services.filter(({ port }) => port >= min && port <= max);
   const own = within.find((service) => service.id === id);
   if (own !== undefined) return own.port;
@@ -98,10 +105,10 @@ function freePort(id: string, services: readonly LocalService[], { min, max }: S
   throw new KvorumError("internal", `Bad request: Invalid SidecarService: No ports left for sidecars in the configured range [${min}, ${max}]`);
 }
 
-function textOr(value: unknown, otherwise: string): string {
-  return typeof value === "string" && value !== "" ? value : otherwise;
+function textOr(value: unknown, fallback: string): string {
+  return typeof value === "string" && value !== "" ? value : fallback;
 }
 
-function bracketed(host: string): string {
+function bracketIpv6(host: string): string {
   return host.includes(":") ? `[${host}]` : host;
 }

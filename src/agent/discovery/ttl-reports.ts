@@ -1,16 +1,16 @@
 import type { Clock, MonotonicMs } from "../../lib/platform/index.ts";
 import { eachAtOnce } from "../../lib/util/at-once.ts";
-import { FILES_AT_ONCE, STATE_FILE_TTL_PART } from "./limits.ts";
+import { REGISTRATION_FILE_CONCURRENCY, STATE_FILE_TTL_DIVISOR } from "./limits.ts";
 import type { RegistrationFiles } from "./registration-files.ts";
 
-/** What was reported of a TTL check. */
+/** An update of a TTL check. */
 interface Report {
   readonly status: string;
   readonly output: string;
 }
 
-/** A report from before the last start that still holds. */
-export interface HeldReport extends Report {
+/** An update from before the last restart that has not expired. */
+export interface RestoredTtlReport extends Report {
   readonly checkId: string;
   readonly remainingMs: number;
 }
@@ -22,8 +22,9 @@ interface LastReport extends Report {
 }
 
 /**
- * Keeps the last report of each TTL check in a file, so that it holds for its whole TTL over a restart of the agent. While the status stays
- * the same the file is written now and then; what it lacks is written when the agent stops.
+ * Persists the last update of each TTL check, so that it stays valid for its full TTL across an
+ * agent restart. While the status is unchanged, the file is rewritten only occasionally, and once
+ * more at shutdown.
  */
 export class TtlReports implements AsyncDisposable {
   readonly #clock: Clock;
@@ -35,30 +36,33 @@ export class TtlReports implements AsyncDisposable {
     this.#registrationFiles = registrationFiles;
   }
 
-  async take(checkId: string, { status, output, ttlMs }: Report & { readonly ttlMs: number }): Promise<void> {
+  async record(checkId: string, { status, output, ttlMs }: Report & { readonly ttlMs: number }): Promise<void> {
     const at = this.#clock.now();
     const last = this.#last.get(checkId);
-    const unwrittenMs = ttlMs / STATE_FILE_TTL_PART;
-    const written = last?.status !== status || at - last.writtenAt >= unwrittenMs;
-    this.#last.set(checkId, { status, output, ttlMs, at, writtenAt: written ? at : last.writtenAt });
-    // If the agent dies, later reports may have come that no file has: the program gets the benefit of the doubt.
-    if (written) await this.#registrationFiles.saveReport({ checkId, status, output, expires: this.#clock.wall() + ttlMs + unwrittenMs });
+    const unwrittenMs = ttlMs / STATE_FILE_TTL_DIVISOR;
+    const shouldWrite = last?.status !== status || at - last.writtenAt >= unwrittenMs;
+    this.#last.set(checkId, { status, output, ttlMs, at, writtenAt: shouldWrite ? at : last.writtenAt });
+    // If the agent crashes, later updates may not have been written, so extend the expiry to cover
+    // them.
+    if (shouldWrite) await this.#registrationFiles.saveReport({ checkId, status, output, expires: this.#clock.wall() + ttlMs + unwrittenMs });
   }
 
   forget(checkId: string): void {
     this.#last.delete(checkId);
   }
 
-  /** Reads what was reported before the last stop and still holds. */
-  async load(): Promise<readonly HeldReport[]> {
+  /** Loads the persisted updates that have not expired. */
+  async load(): Promise<readonly RestoredTtlReport[]> {
     const now = this.#clock.wall();
-    const kept = await this.#registrationFiles.reports();
-    return kept.filter(({ expires }) => expires > now).map(({ checkId, status, output, expires }) => ({ checkId, status, output, remainingMs: expires - now }));
+    const stored = await this.#registrationFiles.reports();
+    return stored
+      .filter(({ expires }) => expires > now)
+      .map(({ checkId, status, output, expires }) => ({ checkId, status, output, remainingMs: expires - now }));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     const [now, wall] = [this.#clock.now(), this.#clock.wall()];
-    await eachAtOnce([...this.#last], FILES_AT_ONCE, ([checkId, { status, output, ttlMs, at }]) =>
+    await eachAtOnce([...this.#last], REGISTRATION_FILE_CONCURRENCY, ([checkId, { status, output, ttlMs, at }]) =>
       this.#registrationFiles.saveReport({ checkId, status, output, expires: wall + ttlMs - (now - at) }),
     );
   }

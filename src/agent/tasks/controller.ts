@@ -4,8 +4,8 @@ import { messageOf } from "../../lib/util/errors.ts";
 import type { TaskState, TaskStatus } from "../../model/index.ts";
 import { formatExitError, isTransient } from "./errors.ts";
 import { toTaskInstance } from "./instance.ts";
+import type { Driver, Registrations, TaskAssignment, TaskExit, TaskRuntimeInfo } from "./interfaces.ts";
 import { DEREGISTER_TIMEOUT_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
-import type { Driver, TaskExit, TaskRuntimeInfo, Registrations, TaskAssignment } from "./interfaces.ts";
 import { type DriverStep, isFinal, isUnwanted, nextStep } from "./steps.ts";
 
 export interface ControllerOptions {

@@ -1,2 +1,2 @@
-export type { TaskRuntimeInfo, Registrations, RunnerClient, TaskInstance } from "./interfaces.ts";
+export type { Registrations, RunnerClient, TaskInstance, TaskRuntimeInfo } from "./interfaces.ts";
 export { type Runner, type RunnerOptions, startRunner, type TaskOutput } from "./start.ts";

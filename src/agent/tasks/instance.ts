@@ -1,5 +1,5 @@
 import type { Labels } from "../../model/index.ts";
-import type { TaskRuntimeInfo, TaskInstance, TaskAssignment } from "./interfaces.ts";
+import type { TaskAssignment, TaskInstance, TaskRuntimeInfo } from "./interfaces.ts";
 
 /** Prefix of the internal labels that Docker's tools put on services. */
 const DOCKER_LABEL_PREFIX = "com.docker.";

@@ -1,8 +1,8 @@
 import type { PrivateFiles } from "../../lib/platform/index.ts";
 import { messageOf } from "../../lib/util/errors.ts";
 import { type ContainerSpec, expandPayload } from "../../model/index.ts";
-import type { ExpandedSpec } from "./expand-spec.ts";
 import { TaskError } from "./errors.ts";
+import type { ExpandedSpec } from "./expand-spec.ts";
 import type { TaskAssignment } from "./interfaces.ts";
 
 /** A secret or config that is mounted into a task as a file. */

@@ -1,8 +1,8 @@
 import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
 import { messageOf } from "../../lib/util/errors.ts";
 import type { NodeDescription, TaskStatus } from "../../model/index.ts";
-import { INTERMEDIATE_STATE_DELAY_MS, REPORT_MAX_STATUSES, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
 import type { RunnerClient } from "./interfaces.ts";
+import { INTERMEDIATE_STATE_DELAY_MS, REPORT_MAX_STATUSES, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
 import { isFinal } from "./steps.ts";
 
 export interface ReporterOptions {

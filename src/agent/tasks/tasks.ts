@@ -6,8 +6,8 @@ import type { Scope } from "../../lib/util/scope.ts";
 import { type Assignments, type TaskRow, type TaskStatus, usedBy } from "../../model/index.ts";
 import { TaskController } from "./controller.ts";
 import { isTransient } from "./errors.ts";
-import { RECONCILE_INTERVAL_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
 import type { Driver, Registrations, RunnerClient, TaskAssignment } from "./interfaces.ts";
+import { RECONCILE_INTERVAL_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
 import type { Reporter } from "./reporter.ts";
 import { isFinal, isPast, isUnwanted } from "./steps.ts";
 

@@ -1,7 +1,16 @@
 import { DurationError, durationToMs, parseDuration } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
-import { type CommonWatchParams, isConnectWatchType, rejectUnknownWatchParams, WatchParameters, parseCommonWatchParams, parseWatchPlan, WatchConfigError, type WatchPlan } from "./core/index.ts";
+import {
+  type CommonWatchParams,
+  isConnectWatchType,
+  parseCommonWatchParams,
+  parseWatchPlan,
+  rejectUnknownWatchParams,
+  WatchConfigError,
+  WatchParameters,
+  type WatchPlan,
+} from "./core/index.ts";
 import { WATCHES_MAX, WEB_HANDLER_TIMEOUT_MS } from "./limits.ts";
 
 /** The action to run when a watch fires. */

@@ -2,11 +2,11 @@ import { type Clock, type Files, type Logger, type Processes, pause, type WebCli
 import { passBugs } from "../../lib/util/assert.ts";
 import { messageOf } from "../../lib/util/errors.ts";
 import { Slots } from "../../lib/util/slots.ts";
+import { computeWatchDigest, WatchCheckpointStore } from "./checkpoint-store.ts";
 import { WatchCore } from "./core/index.ts";
 import type { AgentWatch } from "./definition.ts";
 import { runHandler } from "./handlers.ts";
 import { HANDLER_SLOT_TIMEOUT_MS, MAX_CONCURRENT_HANDLERS } from "./limits.ts";
-import { computeWatchDigest, WatchCheckpointStore } from "./checkpoint-store.ts";
 import { runWatch, type WatchDeps } from "./run.ts";
 
 /** A client that queries the agent with a fixed token. */

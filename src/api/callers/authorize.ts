@@ -8,11 +8,11 @@ import { findUntrustedSite, type TrustedSites } from "./browser.ts";
 
 /** What a privileged route requires of its caller. Every level excludes untrusted web pages. */
 export type Privilege =
-  /** Nothing more. */
+  /** No further requirement. */
   | "client"
   /** Registers health checks. A CORS header of `*` admits every page, as it does in Consul. */
   | "registration"
-  /** In a restricted swarm, an administrator, unless ACLs deny by default and so decide. */
+  /** Requires an administrator in a restricted swarm, unless default-deny ACLs decide instead. */
   | "admin"
   /** Like `admin`, but without a token the route would act with the agent's own token. */
   | "engine"

@@ -3,9 +3,8 @@ import { durationToMs, parseDuration } from "../../lib/util/duration.ts";
 import { ipText } from "../../lib/util/ip.ts";
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import type { CheckedInstance } from "../../model/index.ts";
-import { type AnswerContext, type ResolveContext, type AnswerSteps, shuffled } from "./answer-steps.ts";
+import { type AnswerContext, type AnswerSteps, type ResolveContext, shuffled } from "./answer-steps.ts";
 import { RCODE, TYPE } from "./codes.ts";
-import { truncateReply } from "./truncate.ts";
 import { ALIAS_DEPTH, NAME_SERVERS_MAX } from "./limits.ts";
 import type { Lookup, LookupResult } from "./lookups.ts";
 import { labelsWithin, type ParsedQueryName, parseQueryName } from "./names.ts";
@@ -15,6 +14,7 @@ import type { DnsRecord } from "./records.ts";
 import { ednsReply, emptyReply, type Reply } from "./reply.ts";
 import { filterHealthy, serviceRecords } from "./service-records.ts";
 import { serviceTtl } from "./settings.ts";
+import { truncateReply } from "./truncate.ts";
 
 /**
  * Record types that nodes have. As in Consul, other types get an empty response whether or not the

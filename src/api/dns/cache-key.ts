@@ -1,4 +1,4 @@
-import { MAX_CACHEABLE_QUERY_BYTES, LABEL_MAX_BYTES } from "./limits.ts";
+import { LABEL_MAX_BYTES, MAX_CACHEABLE_QUERY_BYTES } from "./limits.ts";
 
 /**
  * A response cache key, with the end of the question name so that its original case can be restored

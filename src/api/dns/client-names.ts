@@ -1,9 +1,9 @@
 import type { AnswerContext } from "./answer-steps.ts";
 import { TYPE } from "./codes.ts";
-import { truncateReply } from "./truncate.ts";
 import type { Question } from "./question.ts";
 import { addressRecord } from "./records.ts";
 import { ednsReply, emptyReply, type Reply } from "./reply.ts";
+import { truncateReply } from "./truncate.ts";
 
 /**
  * Names that resolve only for certain clients, such as service names for containers. They take

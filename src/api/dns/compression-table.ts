@@ -39,7 +39,8 @@ export class CompressionTable {
   }
 
   add(name: string, offset: number): void {
-    if (this.#table === undefined && this.#texts.length === LINEAR_SEARCH_MAX) this.#table = new Map(this.#texts.map((text, at) => [text, this.#offsets[at] ?? 0]));
+    if (this.#table === undefined && this.#texts.length === LINEAR_SEARCH_MAX)
+      this.#table = new Map(this.#texts.map((text, at) => [text, this.#offsets[at] ?? 0]));
     if (this.#table !== undefined) {
       this.#table.set(name, offset);
       return;

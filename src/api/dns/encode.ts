@@ -1,7 +1,7 @@
 import { unreachable } from "../../lib/util/assert.ts";
 import { CLASS_IN, TYPE } from "./codes.ts";
-import { POINTER_MAX_OFFSET, TCP_MAX_BYTES } from "./limits.ts";
 import { CompressionTable } from "./compression-table.ts";
+import { POINTER_MAX_OFFSET, TCP_MAX_BYTES } from "./limits.ts";
 import type { Head } from "./question.ts";
 import type { DnsRecord } from "./records.ts";
 import { OPT_BYTES, type Reply } from "./reply.ts";

@@ -3,13 +3,13 @@ import { passBugs, unreachable } from "../../lib/util/assert.ts";
 import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import type { CheckedInstance, ReadOptions, RequestOf, ResponseOf } from "../../model/index.ts";
 import type { AnswerSources } from "./answer-sources.ts";
-import { LookupCache } from "./lookup-cache.ts";
+import type { DnsAgentCache, DnsRpcBackend, LocalExecution, LocalMethod, LocalRead, LocalReads } from "./interfaces.ts";
 import { SHORT_CACHE_TTL_MS, STALE_THRESHOLD_MS } from "./limits.ts";
+import { LookupCache } from "./lookup-cache.ts";
 import type { Lookup, LookupResult } from "./lookups.ts";
 import type { DnsMetrics } from "./metrics.ts";
-import type { DnsRpcBackend, DnsAgentCache, LocalExecution, LocalMethod, LocalRead, LocalReads } from "./interfaces.ts";
 import type { Recursors } from "./recursors.ts";
-import { type ReverseIndex, buildReverseIndex } from "./reverse-index.ts";
+import { buildReverseIndex, type ReverseIndex } from "./reverse-index.ts";
 import type { DnsIdentity, DnsSettings } from "./settings.ts";
 
 export interface LookupResolverOptions {
@@ -167,7 +167,9 @@ export class LookupResolver {
       case "query":
         return this.#query(lookup, settings);
       case "node": {
-        const { value } = this.#trackStaleness(await backend.call("Catalog.NodeServices", { node: lookup.node, options: buildReadOptions(lookup.datacenter, settings) }));
+        const { value } = this.#trackStaleness(
+          await backend.call("Catalog.NodeServices", { node: lookup.node, options: buildReadOptions(lookup.datacenter, settings) }),
+        );
         return { kind: "node", node: value?.node };
       }
       case "instances":
@@ -265,7 +267,11 @@ function getCacheKey(lookup: Extract<Lookup, { kind: "node" | "instances" | "que
   }
 }
 
-function queryRequest({ query, datacenter, clientIp }: Extract<Lookup, { kind: "query" }>, place: DnsIdentity, settings: DnsSettings): RequestOf<"Query.Execute"> {
+function queryRequest(
+  { query, datacenter, clientIp }: Extract<Lookup, { kind: "query" }>,
+  place: DnsIdentity,
+  settings: DnsSettings,
+): RequestOf<"Query.Execute"> {
   return {
     idOrName: query,
     connect: false,

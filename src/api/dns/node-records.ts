@@ -1,6 +1,6 @@
 import type { CatalogNode } from "../../model/index.ts";
 import { nodeAddress } from "./addresses.ts";
-import type { ResolveContext, AnswerSteps } from "./answer-steps.ts";
+import type { AnswerSteps, ResolveContext } from "./answer-steps.ts";
 import { TYPE } from "./codes.ts";
 import { ipBytes } from "./ip.ts";
 import { addressRecord, cnameRecord, type DnsRecord, textRecord } from "./records.ts";

@@ -5,19 +5,19 @@ import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import { answerQuestion, answerReverse } from "./answer.ts";
 import { AnswerSources } from "./answer-sources.ts";
 import type { AnswerContext, AnswerSteps } from "./answer-steps.ts";
-import { type ClientNames, buildClientReply } from "./client-names.ts";
-import { RCODE } from "./codes.ts";
-import { type EncodedReply, encodeReply, encodeCacheableReply } from "./encode.ts";
-import type { LookupResolver } from "./lookup-resolver.ts";
-import { ResponseCache } from "./response-cache.ts";
 import { buildResponseCacheKey } from "./cache-key.ts";
-import { SHORT_CACHE_TTL_MS, LONG_CACHE_TTL_MS, UDP_DEFAULT_BYTES } from "./limits.ts";
+import { buildClientReply, type ClientNames } from "./client-names.ts";
+import { RCODE } from "./codes.ts";
+import { type EncodedReply, encodeCacheableReply, encodeReply } from "./encode.ts";
+import { LONG_CACHE_TTL_MS, SHORT_CACHE_TTL_MS, UDP_DEFAULT_BYTES } from "./limits.ts";
+import type { LookupResolver } from "./lookup-resolver.ts";
 import type { LookupResult } from "./lookups.ts";
 import type { DnsMetrics } from "./metrics.ts";
 import { labelsWithin } from "./names.ts";
 import { decodeQuestion, type Question } from "./question.ts";
 import type { Recursors } from "./recursors.ts";
 import { ednsReply, emptyReply, type Reply } from "./reply.ts";
+import { ResponseCache } from "./response-cache.ts";
 import type { DnsIdentity, DnsSettings } from "./settings.ts";
 
 export interface ResponderOptions {
@@ -153,7 +153,13 @@ export class Responder {
       this.#cache.put(
         key,
         { ...STABLE_SHAPE, ...written, reverse },
-        { sources, varies: reply.randomized, now: startedAt, chance, lastsMs: reply.randomized || this.#options.resolver.isGuarded ? SHORT_CACHE_TTL_MS : LONG_CACHE_TTL_MS },
+        {
+          sources,
+          varies: reply.randomized,
+          now: startedAt,
+          chance,
+          lastsMs: reply.randomized || this.#options.resolver.isGuarded ? SHORT_CACHE_TTL_MS : LONG_CACHE_TTL_MS,
+        },
       );
     }
     return written?.message;

@@ -1,9 +1,9 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import type { AnswerSources } from "./answer-sources.ts";
-import { RepeatDetector } from "./repeat-detector.ts";
 import type { EncodedReply } from "./encode.ts";
-import { MAX_RESPONSE_CACHE_BYTES, SHORT_CACHE_TTL_MS, MAX_VARIANT_USES, CACHED_VARIANTS, MAX_CACHED_RESPONSES } from "./limits.ts";
+import { CACHED_VARIANTS, MAX_CACHED_RESPONSES, MAX_RESPONSE_CACHE_BYTES, MAX_VARIANT_USES, SHORT_CACHE_TTL_MS } from "./limits.ts";
+import { RepeatDetector } from "./repeat-detector.ts";
 
 export interface CachedDnsResponse extends EncodedReply {
   /** Whether the query was a reverse lookup. */

@@ -1,9 +1,9 @@
 import type { Network, Platform } from "../../lib/platform/index.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { ClientNames } from "./client-names.ts";
+import type { DnsAgentCache, DnsRpcBackend, LocalReads } from "./interfaces.ts";
 import { LookupResolver } from "./lookup-resolver.ts";
 import { createDnsMetrics } from "./metrics.ts";
-import type { DnsRpcBackend, DnsAgentCache, LocalReads } from "./interfaces.ts";
 import { Recursors } from "./recursors.ts";
 import { Responder } from "./responder.ts";
 import type { DnsIdentity, DnsSettings } from "./settings.ts";

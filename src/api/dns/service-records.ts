@@ -1,14 +1,14 @@
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import type { CheckedInstance } from "../../model/index.ts";
 import { nodeAddress, serviceAddress, servicePort } from "./addresses.ts";
-import type { ResolveContext, AnswerSteps } from "./answer-steps.ts";
+import type { AnswerSteps, ResolveContext } from "./answer-steps.ts";
 import { TYPE } from "./codes.ts";
-import { maxUsefulRecords } from "./truncate.ts";
 import { ipBytes } from "./ip.ts";
 import { ALIAS_RECORDS_MAX } from "./limits.ts";
 import { matchesQueryType, metaRecords, stripTrailingDot } from "./node-records.ts";
 import type { Question } from "./question.ts";
 import { addressRecord, cnameRecord, type DnsRecord } from "./records.ts";
+import { maxUsefulRecords } from "./truncate.ts";
 
 /** The records for a list of instances: answers and, for SRV, the targets' addresses. */
 export interface ServiceAnswer {
@@ -99,7 +99,8 @@ function buildDirectRecords(instance: CheckedInstance, question: Question, ttl: 
   if (own === "" && outer === "") return NO_RECORDS;
   if (own !== "" && ipBytes(own) !== undefined) return recordsForIp(own, instance, question, ttl, context);
   if (!(ipBytes(outer) !== undefined)) return undefined;
-  if (own === "") return outer === node.address ? recordsForNode(outer, instance, question, ttl, context) : recordsForIp(outer, instance, question, ttl, context);
+  if (own === "")
+    return outer === node.address ? recordsForNode(outer, instance, question, ttl, context) : recordsForIp(outer, instance, question, ttl, context);
   // Use the node's address if the service's address is its own name, which would cause a loop.
   return stripTrailingDot(own).toLowerCase() === question.name.toLowerCase() ? recordsForNode(outer, instance, question, ttl, context) : undefined;
 }
@@ -127,7 +128,9 @@ function recordsForIp(ip: string, instance: CheckedInstance, question: Question,
 function* buildAliasedRecords(instance: CheckedInstance, question: Question, ttl: number, context: ResolveContext): AnswerSteps<InstanceRecords> {
   const { node, service } = instance;
   const { datacenter } = node;
-  const target = stripTrailingDot(serviceAddress(service, question.type, datacenter, context.identity) || nodeAddress(node, question.type, datacenter, context.identity));
+  const target = stripTrailingDot(
+    serviceAddress(service, question.type, datacenter, context.identity) || nodeAddress(node, question.type, datacenter, context.identity),
+  );
   const followed = (yield* context.follow(target)).filter(({ type }) => type === TYPE.CNAME || type === TYPE.A || type === TYPE.AAAA);
   const taken = followed.slice(0, question.edns === undefined ? ALIAS_RECORDS_MAX : followed.length).map((record) => ({ ...STABLE_SHAPE, ...record, ttl }));
   if (question.type === TYPE.SRV) return { answers: [srv(instance, question, target, ttl, context)], additionals: taken };

@@ -12,7 +12,7 @@ import {
   thisHost,
 } from "../../daemon/config/index.ts";
 import { type AgentProcess, startAgentProcess } from "../../daemon/lifecycle/index.ts";
-import { consulVersion, metricOptions, StartEnded, type StopReason, version } from "../../daemon/roles/index.ts";
+import { consulVersion, metricOptions, StartupAbortedError, type StopReason, version } from "../../daemon/roles/index.ts";
 import { describeProcess, dumpMetricsOnSignal, realPlatform } from "../../lib/platform/index.ts";
 import { unreachable } from "../../lib/util/assert.ts";
 import { messageOf } from "../../lib/util/errors.ts";
@@ -123,7 +123,7 @@ async function serve({ config, read, terminal, deadline }: Serving): Promise<num
     await writePid(config.pidFile, scope);
   } catch (error) {
     log.release();
-    if (error instanceof StartEnded) return exitCode(error.reason);
+    if (error instanceof StartupAbortedError) return exitCode(error.reason);
     terminal.error(`==> Error starting agent: ${messageOf(error)}`);
     return 1;
   }

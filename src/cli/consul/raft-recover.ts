@@ -1,4 +1,4 @@
-import { planRecovery, type RecoveryOptions, type RecoveryPlan, recover } from "../../daemon/roles/index.ts";
+import { planRecovery, type RecoveryOptions, type RecoveryPlan, recoverCluster } from "../../daemon/roles/index.ts";
 import { realPlatform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
@@ -29,7 +29,7 @@ directories. (To recover several servers at once, write raft/peers.json; raft/pe
         terminal.print("\nNothing was changed. Run it again with -yes to do this.");
         return 1;
       }
-      await recover(options);
+      await recoverCluster(options);
       terminal.print("\nDone. Start this server, then add the others with empty data directories.");
       return 0;
     } catch (error) {

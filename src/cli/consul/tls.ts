@@ -1,5 +1,5 @@
 import { readFile, writeFile } from "node:fs/promises";
-import { createAgentAuthority, issueAgentCertificate, type Usage } from "../../lib/pki/index.ts";
+import { type CertificateUsage, createAgentAuthority, issueAgentCertificate } from "../../lib/pki/index.ts";
 import { realClock } from "../../lib/platform/index.ts";
 import { messageOf } from "../../lib/util/errors.ts";
 import { fileError } from "../../lib/util/file-error.ts";
@@ -44,7 +44,11 @@ const WARNING = `==> WARNING: Server Certificates grants authority to become a
     that are not server nodes. Store them as securely as CA keys.`;
 
 /** What each kind of certificate may be used for. */
-const KINDS: Readonly<Record<"server" | "client" | "cli", readonly Usage[]>> = { server: ["server", "client"], client: ["client", "server"], cli: [] };
+const KINDS: Readonly<Record<"server" | "client" | "cli", readonly CertificateUsage[]>> = {
+  server: ["server", "client"],
+  client: ["client", "server"],
+  cli: [],
+};
 
 export const certCreate: Command = {
   usage: "tls cert create [options]",

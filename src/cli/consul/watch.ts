@@ -1,13 +1,13 @@
 import {
   type Change,
   isConnectWatchType,
-  rejectUnknownWatchParams,
-  WatchParameters,
-  runWatch,
   parseCommonWatchParams,
   parseWatchPlan,
-  WatchCore,
+  rejectUnknownWatchParams,
+  runWatch,
   WatchConfigError,
+  WatchCore,
+  WatchParameters,
   type WatchPlan,
 } from "../../agent/watch/index.ts";
 import { pause, readBlocking } from "../../api/client/index.ts";

@@ -12,7 +12,7 @@ export {
   WAN,
 } from "./core/index.ts";
 export { splitJoinAddress } from "./join.ts";
-export { decodeGossipKey, readKeyringFile, loadInitialGossipKeys } from "./keyring-file.ts";
+export { decodeGossipKey, loadInitialGossipKeys, readKeyringFile } from "./keyring-file.ts";
 export { statusNumber } from "./members.ts";
 export { type TimingOverrides, withOverrides } from "./overrides.ts";
 export { startGossip } from "./start.ts";

@@ -2,7 +2,7 @@ import { type Clock, ConnectError, codeOf, dialFault, type Network } from "../..
 import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import type { Address, PushPull } from "./core/index.ts";
 import type { Engine } from "./engine.ts";
-import { toGossipAddress, addressText, ipBytes } from "./ip.ts";
+import { addressText, ipBytes, toGossipAddress } from "./ip.ts";
 import { JOIN_CONCURRENCY, PUSH_PULLS_MAX } from "./limits.ts";
 import type { GossipMetrics } from "./metrics.ts";
 import type { GossipRateLimitedLog } from "./rate-log.ts";

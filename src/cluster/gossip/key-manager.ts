@@ -1,5 +1,5 @@
 import type { Engine } from "./engine.ts";
-import { KEY_QUERIES, decodeKeyResponse } from "./internal-queries.ts";
+import { decodeKeyResponse, KEY_QUERIES } from "./internal-queries.ts";
 import { checkKey } from "./keyring.ts";
 import type { QueryManager } from "./queries.ts";
 import type { KeyOptions, KeyResult, Keys } from "./types.ts";

@@ -1,7 +1,8 @@
 import { pause } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { Coordinates } from "./coordinates.ts";
-import { type Address, type Coordinate, type DatagramMessage, distanceSeconds, type StreamMessage, estimateConvergenceMs } from "./core/index.ts";
+import { type Address, type Coordinate, type DatagramMessage, distanceSeconds, estimateConvergenceMs, type StreamMessage } from "./core/index.ts";
+import type { GossipPoolDeps } from "./deps.ts";
 import { PoolEffects } from "./effects.ts";
 import { Engine } from "./engine.ts";
 import { filtersMatch } from "./filters.ts";
@@ -11,7 +12,6 @@ import { KeyManager } from "./key-manager.ts";
 import { BROADCAST_TIMEOUT_MS, EVENT_BYTES, LEAVE_PROPAGATE_MS, RECONNECT_INTERVAL_MS, STREAM_USER_BYTES_MAX } from "./limits.ts";
 import { toMergeCandidate, toPoolMember } from "./members.ts";
 import { encodeNodeMeta } from "./meta.ts";
-import type { GossipPoolDeps } from "./deps.ts";
 import { QueryManager } from "./queries.ts";
 import { rejoin } from "./rejoin.ts";
 import type { Clocks } from "./snapshot.ts";

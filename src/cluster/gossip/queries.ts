@@ -2,7 +2,7 @@ import type { Clock, Random } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { defaultQueryTimeoutMs, type Query } from "./core/index.ts";
 import type { Engine } from "./engine.ts";
-import { QUERY_RESPONSE_MAX_BYTES, OPEN_QUERIES_MAX, QUERY_BYTES_MAX, RELAY_FACTOR_MAX } from "./limits.ts";
+import { OPEN_QUERIES_MAX, QUERY_BYTES_MAX, QUERY_RESPONSE_MAX_BYTES, RELAY_FACTOR_MAX } from "./limits.ts";
 import { QueryResponseStream } from "./query-run.ts";
 import type { QueryOptions } from "./types.ts";
 import { encodeFilter, encodeSerf } from "./wire/serf.ts";

@@ -40,7 +40,19 @@ export async function startGossip(settings: GossipSettings, platform: Platform):
     const address = getAdvertiseAddress(settings, transport.address);
     const snapshot = await openSnapshot(settings, { platform, metrics, log: rateLog, clocks: () => pool?.clocksSeen() });
     if (snapshot !== undefined) scope.use(snapshot.file);
-    pool = new Pool({ settings, platform, log, rateLog, metrics, keyring, transport, scope, address, file: snapshot?.file, savedMembers: snapshot?.remembered });
+    pool = new Pool({
+      settings,
+      platform,
+      log,
+      rateLog,
+      metrics,
+      keyring,
+      transport,
+      scope,
+      address,
+      file: snapshot?.file,
+      savedMembers: snapshot?.remembered,
+    });
     pool.start();
     return pool;
   } catch (error) {
@@ -53,7 +65,12 @@ const NO_CLOCKS = { member: 0n, event: 0n, query: 0n };
 
 function openSnapshot(
   settings: GossipSettings,
-  deps: { readonly platform: Platform; readonly metrics: GossipMetrics; readonly log: GossipRateLimitedLog; readonly clocks: () => SavedMembers["clocks"] | undefined },
+  deps: {
+    readonly platform: Platform;
+    readonly metrics: GossipMetrics;
+    readonly log: GossipRateLimitedLog;
+    readonly clocks: () => SavedMembers["clocks"] | undefined;
+  },
 ): Promise<{ readonly file: SnapshotFile; readonly remembered: SavedMembers }> | undefined {
   if (settings.snapshotFile === undefined) return undefined;
   const { files, clock } = deps.platform;

@@ -78,7 +78,11 @@ export class StreamServer {
 
   #rejectOverload(connection: Connection): void {
     this.#deps.metrics.streamsRefused.add(1);
-    this.#deps.log.warn("streams", "Rejected a stream because the connection or buffer limit was reached", { from: connection.remote, open: this.#open, bytes: this.#bytes });
+    this.#deps.log.warn("streams", "Rejected a stream because the connection or buffer limit was reached", {
+      from: connection.remote,
+      open: this.#open,
+      bytes: this.#bytes,
+    });
     connection.destroy();
   }
 

@@ -1,9 +1,9 @@
 import { type DatagramSocket, formatAddress, type Listener, parseAddress } from "../../lib/platform/index.ts";
 import { messageOf } from "../../lib/util/errors.ts";
 import type { Address, DatagramMessage, StreamMessage } from "./core/index.ts";
-import { toGossipAddress, addressText, ipBytes, ipText } from "./ip.ts";
+import { addressText, ipBytes, ipText, toGossipAddress } from "./ip.ts";
 import { COMPRESS_FROM_BYTES, PORT_TRIES } from "./limits.ts";
-import { StreamServer, streamRequest, type GossipTransportDeps } from "./streams.ts";
+import { type GossipTransportDeps, StreamServer, streamRequest } from "./streams.ts";
 import { decodeDatagram, encodeDatagram } from "./wire/envelope.ts";
 
 export interface TransportHandlers {

@@ -2,8 +2,8 @@ import type { Clock } from "../../lib/platform/index.ts";
 import { assert } from "../../lib/util/assert.ts";
 import { asIndex, type Index } from "../../lib/util/ids.ts";
 import type { Entry } from "./core/index.ts";
-import { APPLY_CLOCK_CHECK_ENTRIES, APPLY_SLICE_MS } from "./limits.ts";
 import type { StateMachine } from "./interfaces.ts";
+import { APPLY_CLOCK_CHECK_ENTRIES, APPLY_SLICE_MS } from "./limits.ts";
 import type { Proposal, Proposals } from "./proposals.ts";
 
 export interface ApplierOptions {

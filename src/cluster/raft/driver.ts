@@ -12,8 +12,7 @@ import {
   type ServerEntry,
   type SnapshotMeta,
 } from "./core/index.ts";
-import { type RaftRequestOutcome, Engine } from "./engine.ts";
-import { LeadershipTransferWaiter } from "./transfer-waiter.ts";
+import { Engine, type RaftRequestOutcome } from "./engine.ts";
 import { CHANGE_WAIT_MS, DEFAULT_MULTIPLIER, DISK_STALL_TICKS, EARLY_FLUSH_PROPOSALS, LOOP_STALL_TICKS, TICK_MS, TRANSFER_TICKS } from "./limits.ts";
 import { Listeners } from "./listeners.ts";
 import { createRaftMetrics, type RaftMetrics } from "./metrics.ts";
@@ -22,9 +21,10 @@ import type { RaftOptions } from "./options.ts";
 import { type Proposal, Proposals } from "./proposals.ts";
 import { ReadBarriers } from "./read-barriers.ts";
 import type { Restored } from "./recover.ts";
-import { getRaftLeader, buildRaftStatus } from "./status.ts";
+import { buildRaftStatus, getRaftLeader } from "./status.ts";
 import { Ticker, type Ticks } from "./ticker.ts";
 import type { Trace } from "./tracer.ts";
+import { LeadershipTransferWaiter } from "./transfer-waiter.ts";
 import { Waiters } from "./waiters.ts";
 
 /**

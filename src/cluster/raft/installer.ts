@@ -3,9 +3,9 @@ import { passBugs } from "../../lib/util/assert.ts";
 import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import type { Index } from "../../lib/util/ids.ts";
 import type { Effect, SnapshotMeta } from "./core/index.ts";
+import type { SnapshotSink, SnapshotSource, SnapshotStore, StateMachine } from "./interfaces.ts";
 import { RESTORE_READ_BYTES } from "./limits.ts";
 import type { RaftMetrics } from "./metrics.ts";
-import type { SnapshotSink, SnapshotSource, SnapshotStore, StateMachine } from "./interfaces.ts";
 
 export type ReceiveChunk = Effect & { readonly kind: "receive-chunk" };
 

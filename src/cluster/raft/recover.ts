@@ -1,10 +1,17 @@
 import type { Clock } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asIndex, asTerm, type Index } from "../../lib/util/ids.ts";
-import { type Configuration, validateRaftConfiguration, buildRaftConfiguration, type Entry, entriesConsistentWithSnapshot, type SnapshotMeta } from "./core/index.ts";
+import {
+  buildRaftConfiguration,
+  type Configuration,
+  type Entry,
+  entriesConsistentWithSnapshot,
+  type SnapshotMeta,
+  validateRaftConfiguration,
+} from "./core/index.ts";
 import { createSnapshotReader } from "./installer.ts";
-import { APPLY_CLOCK_CHECK_ENTRIES, APPLY_SLICE_MS } from "./limits.ts";
 import type { RaftStorage, StateMachine, StoredRaft } from "./interfaces.ts";
+import { APPLY_CLOCK_CHECK_ENTRIES, APPLY_SLICE_MS } from "./limits.ts";
 import { yieldToEventLoop } from "./yield.ts";
 
 export interface RestoreOptions {

@@ -3,17 +3,17 @@ import { passBugs } from "../../lib/util/assert.ts";
 import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import type { Index } from "../../lib/util/ids.ts";
 import type { SnapshotMeta } from "./core/index.ts";
+import type { SnapshotSink, SnapshotStore, StateMachine, StateSnapshot } from "./interfaces.ts";
 import {
   APPLY_SLICE_MS,
   ENTRY_OVERHEAD_BYTES,
   SNAPSHOT_BYTES,
-  SNAPSHOT_UNTHROTTLE_BYTES,
   SNAPSHOT_LOG_SHARE,
-  SNAPSHOT_THROTTLE_MS,
   SNAPSHOT_RETRY_MS,
+  SNAPSHOT_THROTTLE_MS,
+  SNAPSHOT_UNTHROTTLE_BYTES,
 } from "./limits.ts";
 import type { RaftMetrics } from "./metrics.ts";
-import type { SnapshotSink, SnapshotStore, StateMachine, StateSnapshot } from "./interfaces.ts";
 import { yieldToEventLoop } from "./yield.ts";
 
 export interface SnapshotterOptions {

@@ -1,32 +1,35 @@
 import { asNodeId, type NodeId } from "../../lib/util/ids.ts";
-import { maxAddresses } from "./limits.ts";
-
-/** How an address became known; a later one in this list is believed before an earlier one. `member`: the pool of members says so. */
-export type AddressSource = "configured" | "hearsay" | "member" | "announced";
-
-type Known = Partial<Record<AddressSource, string>>;
+import { MAX_ADDRESS_BOOK_ENTRIES } from "./limits.ts";
 
 /**
- * Where each server can be called. Who a server is and where it is are kept apart, so that a cluster whose addresses
- * all changed finds itself again: each server announces its address in the handshake, and tells others what was
- * announced to it.
+ * The source of an address, in increasing order of precedence. `hearsay` is relayed by another
+ * server, and `member` comes from gossip.
+ */
+export type AddressSource = "configured" | "hearsay" | "member" | "announced";
+
+type AddressesBySource = Partial<Record<AddressSource, string>>;
+
+/**
+ * Maps server IDs to RPC addresses. Identity is separate from address, so a cluster can reconnect
+ * after all of its addresses change: each server announces its address in the handshake and relays
+ * the announcements it has received.
  */
 export class AddressBook {
-  readonly #known = new Map<NodeId, Known>();
+  readonly #known = new Map<NodeId, AddressesBySource>();
 
-  /** Empty addresses are not noted. */
-  note(id: NodeId, address: string, source: AddressSource): void {
+  /** Records an address. Empty addresses are ignored. */
+  record(id: NodeId, address: string, source: AddressSource): void {
     if (address === "") return;
     let entry = this.#known.get(id);
     if (entry === undefined) {
-      if (this.#known.size >= maxAddresses) return;
+      if (this.#known.size >= MAX_ADDRESS_BOOK_ENTRIES) return;
       entry = {};
       this.#known.set(id, entry);
     }
     entry[source] = address;
   }
 
-  /** Where to try, best first, without repetition. */
+  /** Returns the distinct addresses to try, best first. */
   addresses(id: NodeId): readonly string[] {
     const entry = this.#known.get(id);
     return [...new Set([entry?.announced, entry?.member, entry?.hearsay, entry?.configured])].filter((address) => address !== undefined);
@@ -36,7 +39,10 @@ export class AddressBook {
     return this.#known.get(id)?.announced;
   }
 
-  /** Whether this server was told of it by its own configuration, raft's, or the pool of members. */
+  /**
+   * Reports whether the server is known from the local configuration, the Raft configuration or
+   * gossip.
+   */
   configured(id: NodeId): boolean {
     const entry = this.#known.get(id);
     return entry?.configured !== undefined || entry?.member !== undefined;
@@ -46,24 +52,27 @@ export class AddressBook {
     this.#known.delete(id);
   }
 
-  /** What others may be told: id and address of those who announced themselves here. */
-  hearsay(): readonly (readonly [string, string])[] {
-    const told: (readonly [string, string])[] = [];
-    for (const [id, entry] of this.#known) if (entry.announced !== undefined) told.push([id, entry.announced]);
-    return told;
+  /** Returns the IDs and addresses that servers announced directly, for relaying to others. */
+  listAnnounced(): readonly (readonly [string, string])[] {
+    const entries: (readonly [string, string])[] = [];
+    for (const [id, entry] of this.#known) if (entry.announced !== undefined) entries.push([id, entry.announced]);
+    return entries;
   }
 
-  /** Takes what another server tells; anything that is not of that form is passed over. */
-  hear(entries: unknown): readonly NodeId[] {
-    const heard: NodeId[] = [];
-    if (!Array.isArray(entries)) return heard;
-    for (const entry of (entries as readonly unknown[]).slice(0, maxAddresses)) {
+  /**
+   * Records the addresses relayed by another server and returns their IDs. Malformed entries are
+   * ignored.
+   */
+  mergeRelayed(entries: unknown): readonly NodeId[] {
+    const ids: NodeId[] = [];
+    if (!Array.isArray(entries)) return ids;
+    for (const entry of (entries as readonly unknown[]).slice(0, MAX_ADDRESS_BOOK_ENTRIES)) {
       if (!Array.isArray(entry)) continue;
       const [id, address] = entry as readonly unknown[];
       if (typeof id !== "string" || id === "" || typeof address !== "string") continue;
-      this.note(asNodeId(id), address, "hearsay");
-      heard.push(asNodeId(id));
+      this.record(asNodeId(id), address, "hearsay");
+      ids.push(asNodeId(id));
     }
-    return heard;
+    return ids;
   }
 }

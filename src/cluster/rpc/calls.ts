@@ -19,15 +19,15 @@ interface Download extends PendingCall {
   readonly body: InStream;
 }
 
-/** What a caller may set on one call. */
+/** Per-call options. */
 export interface CallOptions {
-  /** Rejects with `timeout` after this. */
+  /** The call rejects with `timeout` after this long. */
   readonly timeoutMs: number;
   readonly onCancel: ((cancel: () => void) => void) | undefined;
 }
 
-/** The calls and streams that this end of a connection began. */
-export class Calls {
+/** Tracks the outgoing calls and streams of one connection. */
+export class OutgoingCalls {
   readonly #outbox: Outbox;
   readonly #deadlines: Deadlines;
   readonly #calls = new Map<number, PendingCall>();
@@ -45,7 +45,10 @@ export class Calls {
     return this.#calls.size;
   }
 
-  /** Rejects with `too-large` for a request that the other end would not take: nothing was sent then. */
+  /**
+   * Sends a call. Rejects with `too-large`, without sending anything, if the request exceeds the
+   * peer's size limit.
+   */
   call(method: MethodName | typeof SIGN_CERTIFICATE, request: unknown, options: CallOptions): Promise<unknown> {
     const id = this.#newId();
     return new Promise((resolve, reject) => {
@@ -57,7 +60,10 @@ export class Calls {
     });
   }
 
-  /** Resolves with the head of the stream as soon as the other end sends. */
+  /**
+   * Opens a snapshot download. Resolves with the stream's metadata as soon as the peer starts
+   * sending.
+   */
   download(request: Streams["Snapshot.Save"]["request"]): Promise<Streams["Snapshot.Save"]["response"]> {
     const id = this.#newId();
     return new Promise((resolve, reject) => {
@@ -65,14 +71,14 @@ export class Calls {
         grant: (bytes) => this.#outbox.urgent(FRAME.creditDown, encodeMsgpack([id, bytes])),
         abandon: () => this.#cancel(id),
       });
-      // The other server's word is taken, as for any answer.
+      // Like any response, the metadata is trusted without validation.
       const started = (meta: unknown): void => resolve({ meta: meta as Streams["Snapshot.Save"]["response"]["meta"], chunks: body });
       this.#downloads.set(id, { resolve: started, reject, body, deadline: undefined });
       this.#outbox.bulk(FRAME.open, encodeMsgpack([id, "Snapshot.Save", request]));
     });
   }
 
-  /** Resolves when the other end has taken and used all of it. */
+  /** Uploads a snapshot. Resolves when the peer has received and applied all of it. */
   upload(request: object, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const id = this.#newId();
     const out = new OutStream();
@@ -81,7 +87,7 @@ export class Calls {
       this.#calls.set(id, { resolve: () => resolve(), reject, deadline: undefined });
       this.#outbox.bulk(FRAME.open, encodeMsgpack([id, "Snapshot.Restore", request]));
       out
-        .pump(chunks, (piece) => this.#outbox.bulkFrame(encodeData(FRAME.dataUp, id, piece)))
+        .pump(chunks, (chunk) => this.#outbox.bulkFrame(encodeData(FRAME.dataUp, id, chunk)))
         .then(
           () => this.#outbox.bulk(FRAME.endUp, encodeMsgpack([id])),
           (error: unknown) => this.#abort(id, error instanceof Error ? error : new Error(String(error))),
@@ -105,7 +111,7 @@ export class Calls {
     this.#downloads.get(id)?.body.push(bytes);
   }
 
-  /** The other end has sent all of a stream, or could not go on. */
+  /** Handles the end of a download, which may carry an error. */
   ended(id: number, code: unknown, text: unknown, detail: unknown): void {
     this.#downloads.get(id)?.body.end(code === undefined ? undefined : decodeError(code, text, detail));
     this.#downloads.delete(id);
@@ -115,20 +121,20 @@ export class Calls {
     this.#uploads.get(id)?.granted(bytes);
   }
 
-  /** The connection broke: all of it fails with `why`. */
-  close(why: KvorumError): void {
+  /** Fails all pending calls and streams with `reason` after the connection has closed. */
+  close(reason: KvorumError): void {
     this.#closed = true;
     for (const call of this.#calls.values()) {
       if (call.deadline !== undefined) this.#deadlines.cancel(call.deadline);
-      call.reject(why);
+      call.reject(reason);
     }
     this.#calls.clear();
     for (const download of this.#downloads.values()) {
-      download.reject(why);
-      download.body.end(why);
+      download.reject(reason);
+      download.body.end(reason);
     }
     this.#downloads.clear();
-    for (const out of this.#uploads.values()) out.break(why);
+    for (const out of this.#uploads.values()) out.abort(reason);
     this.#uploads.clear();
   }
 
@@ -142,7 +148,7 @@ export class Calls {
     const call = this.#calls.get(id);
     if (call === undefined) return undefined;
     this.#calls.delete(id);
-    this.#uploads.get(id)?.break(new KvorumError("unavailable", "Stream closed by its reader"));
+    this.#uploads.get(id)?.abort(new KvorumError("unavailable", "Stream closed by its reader"));
     this.#uploads.delete(id);
     if (call.deadline !== undefined) this.#deadlines.cancel(call.deadline);
     return call;
@@ -161,9 +167,9 @@ export class Calls {
   }
 }
 
-/** Why a call cannot be begun now; nothing was sent then. */
-export function refusalOf(calls: Calls, outbox: Outbox): string | undefined {
-  if (calls.size >= limits.maxCallsInFlight) return "Too many calls in flight";
-  if (outbox.bulkBytes > limits.maxQueuedCallBytes) return "Too many bytes waiting";
+/** Returns why a new call cannot be sent now, or `undefined` if it can. */
+export function getOverloadReason(calls: OutgoingCalls, outbox: Outbox): string | undefined {
+  if (calls.size >= limits.MAX_CALLS_IN_FLIGHT) return "Too many calls in flight";
+  if (outbox.bulkBytes > limits.MAX_QUEUED_CALL_BYTES) return "Too many bytes queued";
   return undefined;
 }

@@ -1,7 +1,7 @@
 import type { Clock } from "../../lib/platform/index.ts";
 import { Heap, type HeapItem } from "../../lib/util/heap.ts";
 
-/** One thing to be done at a time; made by `Deadlines.add`. */
+/** A scheduled callback, created by `Deadlines.add`. */
 export interface Deadline extends HeapItem {
   /** Monotonic milliseconds. */
   readonly at: number;
@@ -9,8 +9,8 @@ export interface Deadline extends HeapItem {
 }
 
 /**
- * Many deadlines on one timer: ten thousand blocking queries are ten thousand entries of a heap, not ten thousand timers.
- * None runs early.
+ * Schedules many deadlines on a single timer using a heap, so that thousands of blocking queries do
+ * not need a timer each. No deadline fires early.
  */
 export class Deadlines implements Disposable {
   readonly #clock: Clock;
@@ -34,7 +34,7 @@ export class Deadlines implements Disposable {
     return deadline;
   }
 
-  /** Nothing happens when it ran already. */
+  /** Cancels a deadline. Does nothing if it has already fired. */
   cancel(deadline: Deadline): void {
     this.#heap.remove(deadline);
   }
@@ -52,7 +52,7 @@ export class Deadlines implements Disposable {
     const next = this.#heap.peek();
     if (next === undefined || this.#closed) return;
     this.#timerAt = next.at;
-    // Timers of the system may fire a fraction of a millisecond early; a whole one more keeps the promise.
+    // System timers may fire slightly early, so round up to a whole millisecond.
     this.#timer = this.#clock.after(Math.ceil(Math.max(0, next.at - this.#clock.now())), () => this.#fire());
   }
 

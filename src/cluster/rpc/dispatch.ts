@@ -1,16 +1,19 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { Calls } from "./calls.ts";
+import type { OutgoingCalls } from "./calls.ts";
 import { FRAME } from "./frames.ts";
-import type { Serving } from "./serving.ts";
+import type { IncomingCalls } from "./serving.ts";
 
-/** What of a connection its frames are for: calls that this end began, and those that it answers. */
-export interface Ends {
-  readonly calls: Calls;
-  readonly serving: Serving;
+/** The recipients of a connection's frames: its outgoing and incoming calls. */
+export interface FrameTargets {
+  readonly calls: OutgoingCalls;
+  readonly serving: IncomingCalls;
 }
 
-/** Hands a frame on to the call that it belongs to. False: no such kind is known. Throws `corrupt`. */
-export function dispatch({ calls, serving }: Ends, kind: number, fields: readonly unknown[]): boolean {
+/**
+ * Routes a frame to its call. Returns false if the frame kind is unknown. Throws `corrupt` if it is
+ * malformed.
+ */
+export function dispatch({ calls, serving }: FrameTargets, kind: number, fields: readonly unknown[]): boolean {
   const id = asCount(fields[0]);
   switch (kind) {
     case FRAME.call:
@@ -45,9 +48,9 @@ export function dispatch({ calls, serving }: Ends, kind: number, fields: readonl
   }
 }
 
-/** The same for a piece of a stream: its number, then its bytes. */
-export function dispatchData({ calls, serving }: Ends, kind: number, body: Buffer): void {
-  if (body.byteLength < 4) throw new KvorumError("corrupt", "Cannot read stream: it has no number");
+/** Routes a stream data frame, which consists of the stream ID followed by the bytes. */
+export function dispatchData({ calls, serving }: FrameTargets, kind: number, body: Buffer): void {
+  if (body.byteLength < 4) throw new KvorumError("corrupt", "Cannot read stream frame: missing stream ID");
   const id = body.readUInt32BE(0);
   if (kind === FRAME.dataUp) serving.data(id, body.subarray(4));
   else calls.data(id, body.subarray(4));

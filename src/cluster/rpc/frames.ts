@@ -1,11 +1,11 @@
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { encodeMsgpack } from "../../lib/util/msgpack.ts";
-import { MAX_PARTIAL_MESSAGES, maxFrameBytes, maxMessageBytes, maxPartialBytes } from "./limits.ts";
+import { MAX_FRAME_BYTES, MAX_PARTIAL_BYTES, MAX_PARTIAL_MESSAGES, MAX_RPC_MESSAGE_BYTES } from "./limits.ts";
 
 /**
- * What a frame is. Append only: servers of different versions speak to each other.
- * On the wire: 4 bytes of length (big endian, of what follows), 1 byte of kind, the body.
+ * The frame kinds. This list is append-only, because servers of different versions interoperate. A
+ * frame is a 4-byte big-endian length (of the rest), a 1-byte kind and the body.
  */
 export const FRAME = {
   hello: 1,
@@ -32,7 +32,7 @@ export const FRAME = {
 const headerBytes = 5;
 const partHeaderBytes = 5;
 
-/** A frame as one buffer. */
+/** Encodes a frame into a single buffer. */
 export function encodeFrame(kind: number, body: Uint8Array): Buffer {
   const frame = Buffer.allocUnsafe(headerBytes + body.byteLength);
   frame.writeUInt32BE(body.byteLength + 1, 0);
@@ -41,19 +41,25 @@ export function encodeFrame(kind: number, body: Uint8Array): Buffer {
   return frame;
 }
 
-/** The body of a call or an answer. Throws `too-large` when the other end would not take it: it ends the connection then, with all others' calls. */
+/**
+ * Encodes the body of a request or response. Throws `too-large` if it exceeds the peer's limit,
+ * because the peer would close the connection and fail all other calls on it.
+ */
 export function encodeMessage(fields: readonly unknown[], what: "Answer" | "Request"): Buffer {
   const body = encodeMsgpack(fields);
-  if (body.byteLength > maxMessageBytes - 1) throw new KvorumError("too-large", `${what} of ${body.byteLength} bytes is too large`);
+  if (body.byteLength > MAX_RPC_MESSAGE_BYTES - 1) throw new KvorumError("too-large", `${what} of ${body.byteLength} bytes is too large`);
   return body;
 }
 
-/** Whether a message of this size fits one frame. */
+/** Reports whether a message of this size fits in one frame. */
 export function fitsFrame(bodyBytes: number): boolean {
-  return bodyBytes + 1 <= maxFrameBytes;
+  return bodyBytes + 1 <= MAX_FRAME_BYTES;
 }
 
-/** A piece of a message that is too large for a frame: `id` tells pieces of several messages apart. The body of the first piece begins with the kind. */
+/**
+ * Encodes one part of a message that is too large for a frame. `id` distinguishes interleaved
+ * messages. The first part's bytes start with the frame kind.
+ */
 export function encodePart(part: { readonly id: number; readonly last: boolean; readonly bytes: Uint8Array }): Buffer {
   const body = Buffer.allocUnsafe(partHeaderBytes + part.bytes.byteLength);
   body.writeUInt32BE(part.id, 0);
@@ -62,7 +68,7 @@ export function encodePart(part: { readonly id: number; readonly last: boolean; 
   return encodeFrame(FRAME.part, body);
 }
 
-/** A frame of a stream: the stream's number and raw bytes. */
+/** Encodes a stream data frame: the stream ID followed by raw bytes. */
 export function encodeData(kind: number, id: number, bytes: Uint8Array): Buffer {
   const body = Buffer.allocUnsafe(4 + bytes.byteLength);
   body.writeUInt32BE(id, 0);
@@ -71,37 +77,37 @@ export function encodeData(kind: number, id: number, bytes: Uint8Array): Buffer 
 }
 
 /**
- * Cuts a stream of bytes into frames and joins parts. Throws `corrupt` on a length that cannot be; the connection
- * is of no use after that.
+ * Splits a byte stream into frames and reassembles multi-part messages. Throws `corrupt` on an
+ * invalid length, after which the connection is unusable.
  */
 export class FrameReader {
   readonly #onFrame: (kind: number, body: Buffer) => void;
   readonly #parts = new Map<number, ByteCollector>();
   #partialBytes = 0;
-  readonly #waiting = new ByteCollector();
-  /** How many bytes must be there before it is worth looking again. */
+  readonly #buffered = new ByteCollector();
+  /** Number of buffered bytes needed before parsing can continue. */
   #needed = headerBytes;
   #limit: number;
 
-  /** `limit`: the largest frame taken until `allow` is called. */
+  /** `limit` is the maximum frame size until `setLimit` is called. */
   constructor(limit: number, onFrame: (kind: number, body: Buffer) => void) {
     this.#limit = limit;
     this.#onFrame = onFrame;
   }
 
-  allow(limit: number): void {
+  setLimit(limit: number): void {
     this.#limit = limit;
   }
 
   push(bytes: Buffer): void {
-    this.#waiting.add(bytes);
-    if (this.#waiting.size < this.#needed) return;
-    const joined = this.#waiting.take();
-    this.#waiting.add(joined.subarray(this.#cut(joined)));
+    this.#buffered.add(bytes);
+    if (this.#buffered.size < this.#needed) return;
+    const joined = this.#buffered.take();
+    this.#buffered.add(joined.subarray(this.#readFrames(joined)));
   }
 
-  /** Hands out whole frames; gives how far it came. */
-  #cut(bytes: Buffer): number {
+  /** Emits all complete frames and returns the number of bytes consumed. */
+  #readFrames(bytes: Buffer): number {
     let at = 0;
     for (;;) {
       if (bytes.byteLength - at < headerBytes) {
@@ -115,25 +121,25 @@ export class FrameReader {
         this.#needed = 4 + length;
         return at;
       }
-      this.#take(bytes[at + 4] ?? 0, bytes.subarray(at + headerBytes, at + 4 + length));
+      this.#handleFrame(bytes[at + 4] ?? 0, bytes.subarray(at + headerBytes, at + 4 + length));
       at += 4 + length;
     }
   }
 
-  #take(kind: number, body: Buffer): void {
-    if (kind === FRAME.part) this.#takePart(body);
+  #handleFrame(kind: number, body: Buffer): void {
+    if (kind === FRAME.part) this.#handlePart(body);
     else this.#onFrame(kind, body);
   }
 
-  #takePart(body: Buffer): void {
+  #handlePart(body: Buffer): void {
     if (body.byteLength < partHeaderBytes) throw new KvorumError("corrupt", "Cannot read part: it has no header");
     const id = body.readUInt32BE(0);
-    const piece = body.subarray(partHeaderBytes);
+    const chunk = body.subarray(partHeaderBytes);
     const message = this.#parts.get(id) ?? new ByteCollector();
-    message.add(piece);
-    this.#partialBytes += piece.byteLength;
-    if (message.size > maxMessageBytes || this.#partialBytes > maxPartialBytes)
-      throw new KvorumError("too-large", `Cannot join parts: more than ${maxMessageBytes} bytes`);
+    message.add(chunk);
+    this.#partialBytes += chunk.byteLength;
+    if (message.size > MAX_RPC_MESSAGE_BYTES || this.#partialBytes > MAX_PARTIAL_BYTES)
+      throw new KvorumError("too-large", `Cannot join parts: more than ${MAX_RPC_MESSAGE_BYTES} bytes`);
     if (body[4] !== 1) {
       this.#parts.set(id, message);
       if (this.#parts.size > MAX_PARTIAL_MESSAGES)
@@ -142,8 +148,8 @@ export class FrameReader {
     }
     this.#parts.delete(id);
     this.#partialBytes -= message.size;
-    const whole = message.take();
-    if (whole.byteLength === 0 || whole[0] === FRAME.part) throw new KvorumError("corrupt", "Cannot join parts: no message in them");
-    this.#onFrame(whole[0] ?? 0, whole.subarray(1));
+    const complete = message.take();
+    if (complete.byteLength === 0 || complete[0] === FRAME.part) throw new KvorumError("corrupt", "Cannot join parts: no message in them");
+    this.#onFrame(complete[0] ?? 0, complete.subarray(1));
   }
 }

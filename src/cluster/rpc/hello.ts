@@ -2,55 +2,72 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId, type NodeId } from "../../lib/util/ids.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
 
-/** First of all bytes of a handshake, so that somebody else's protocol is known at once. */
-const magic = "kvorum-rpc";
-/** Raised when an older server could not understand a newer one. */
-export const protocolVersion = 1;
+/** Identifies the protocol in the handshake, so that other protocols are detected immediately. */
+const MAGIC = "kvorum-rpc";
+/** Incremented on changes that an older server cannot understand. */
+export const RPC_PROTOCOL_VERSION = 1;
 
 /**
- * What a connection is for: `cluster` between two servers of one cluster, raft's messages among the rest; `client` from an agent that is none;
- * `datacenter` from a server of another datacenter. The last two carry calls alone.
+ * The purpose of a connection: `cluster` between servers of one cluster, `client` from a client
+ * agent, or `datacenter` from a server in another datacenter. Only `cluster` connections carry Raft
+ * messages.
  */
 export type Purpose = "cluster" | "client" | "datacenter";
 
-/** Who speaks: said by both ends before anything else. */
+/** The handshake message, which both ends send first to identify themselves. */
 export interface Hello {
   readonly purpose: Purpose;
   readonly id: NodeId;
   readonly name: string;
   readonly datacenter: string;
-  /** `ip:port` where it can be called now: how servers whose addresses changed are found again. Empty for a client. */
+  /**
+   * The sender's current RPC address (`ip:port`), used to find servers whose address has changed.
+   * Empty for a client.
+   */
   readonly address: string;
 }
 
-/** Consul's agents begin a connection with one byte that says what it is for: 1 raft, 2 and 4 calls, 3 and 7 TLS, 5 snapshots, 6 and 8 other things. */
-const consulKinds = { least: 1, most: 8 } as const;
+/**
+ * Consul agents start a connection with one type byte: 1 for Raft, 2 and 4 for RPC, 3 and 7 for
+ * TLS, 5 for snapshots, and 6 and 8 for other uses.
+ */
+const CONSUL_RPC_TYPES = { least: 1, most: 8 } as const;
 
-/** Throws `corrupt` when a connection begins as those of Consul's own agents do; ours begin with the length of a hello, whose first byte is 0. */
-export function refuseConsul(first: Uint8Array): void {
+/**
+ * Throws `corrupt` if the connection starts with a Consul type byte. Kvorum connections start with
+ * the hello's length, whose first byte is 0.
+ */
+export function rejectConsulProtocol(first: Uint8Array): void {
   const kind = first[0] ?? 0;
-  if (kind < consulKinds.least || kind > consulKinds.most) return;
+  if (kind < CONSUL_RPC_TYPES.least || kind > CONSUL_RPC_TYPES.most) return;
   throw new KvorumError("corrupt", `Cannot serve a Consul agent: it may be in the gossip pool, but Kvorum does not speak its RPC protocol (type ${kind})`);
 }
 
 export function encodeHello(hello: Hello): Buffer {
-  return encodeMsgpack({ magic, version: protocolVersion, ...hello });
+  return encodeMsgpack({ magic: MAGIC, version: RPC_PROTOCOL_VERSION, ...hello });
 }
 
-/** Throws `corrupt` on anything but a hello, `unavailable` on one of another version. */
+/**
+ * Decodes a hello. Throws `corrupt` if it is malformed, or `unavailable` if its protocol version
+ * differs.
+ */
 export function decodeHello(bytes: Uint8Array): Hello {
   const value = decodeMsgpack(bytes);
-  if (typeof value !== "object" || value === null) throw notHello();
-  const { magic: said, version, purpose, id, name, datacenter, address } = value as Readonly<Record<string, unknown>>;
-  if (said !== magic || !isPurpose(purpose)) throw notHello();
-  if (version !== protocolVersion)
-    throw new KvorumError("unavailable", `Cannot speak with server: its protocol version is ${String(version)}, not ${protocolVersion}`);
-  if (typeof id !== "string" || id === "" || typeof name !== "string" || typeof datacenter !== "string" || typeof address !== "string") throw notHello();
+  if (typeof value !== "object" || value === null) throw invalidHelloError();
+  const { magic: peerMagic, version, purpose, id, name, datacenter, address } = value as Readonly<Record<string, unknown>>;
+  if (peerMagic !== MAGIC || !isPurpose(purpose)) throw invalidHelloError();
+  if (version !== RPC_PROTOCOL_VERSION)
+    throw new KvorumError("unavailable", `Cannot speak with server: its protocol version is ${String(version)}, not ${RPC_PROTOCOL_VERSION}`);
+  if (typeof id !== "string" || id === "" || typeof name !== "string" || typeof datacenter !== "string" || typeof address !== "string")
+    throw invalidHelloError();
   return { purpose, id: asNodeId(id), name, datacenter, address };
 }
 
-/** Why nothing can be said to the other end of a connection; `undefined`: it belongs here. `dialed`: what this end made the connection for, if it did. */
-export function strangerFault(self: Pick<Hello, "id" | "datacenter">, other: Hello, dialed: Purpose | undefined): string | undefined {
+/**
+ * Validates the peer's hello. Returns the reason to reject it, or `undefined`. `dialed` is the
+ * connection's purpose if this end opened it.
+ */
+export function validatePeerHello(self: Pick<Hello, "id" | "datacenter">, other: Hello, dialed: Purpose | undefined): string | undefined {
   if (other.id === self.id) return `Node id "${other.id}" is my own`;
   if (dialed !== undefined && other.purpose !== "cluster") return `A ${other.purpose} answers no calls`;
   if ((dialed ?? other.purpose) === "datacenter" || other.datacenter === self.datacenter) return undefined;
@@ -61,6 +78,6 @@ function isPurpose(value: unknown): value is Purpose {
   return value === "cluster" || value === "client" || value === "datacenter";
 }
 
-function notHello(): KvorumError {
+function invalidHelloError(): KvorumError {
   return new KvorumError("corrupt", "Cannot read handshake: not a Kvorum server");
 }

@@ -1,40 +1,68 @@
-/** Nothing but a handshake is read before it is done, so nothing larger is taken from a stranger. */
-export const maxHelloBytes = 4 * 1024;
-/** How long a stranger may take to say who it is. Consul gives its own handshake the same order of time. */
-export const helloTimeoutMs = 5_000;
-/** How long to try to connect. Consul dials with 10 s; a server that does not answer in 2 is as good as gone for raft. */
-export const connectTimeoutMs = 2_000;
-/** The largest frame on the wire. Anything larger travels in parts, so that raft waits for one part at most. */
-export const maxFrameBytes = 64 * 1024;
-/** The largest message joined from parts: a recursive read of a large prefix. Above it the answer is an error. */
-export const maxMessageBytes = 256 * 1024 * 1024;
-/** All parts of one connection that wait for their rest. */
-export const maxPartialBytes = 512 * 1024 * 1024;
-/** Incomplete messages on one connection. Each begins with a full frame, so only tiny parts reach this before `maxPartialBytes`. */
+/** Maximum frame size before the handshake has completed. */
+export const MAX_HELLO_BYTES = 4 * 1024;
+/** Handshake timeout. Comparable to Consul's. */
+export const HELLO_TIMEOUT_MS = 5_000;
+/**
+ * Dial timeout. Consul uses 10 s, but for Raft a server that does not respond within 2 s is
+ * effectively down.
+ */
+export const RPC_CONNECT_TIMEOUT_MS = 2_000;
+/**
+ * Maximum frame size. Larger messages are split into parts, so that a Raft message waits for at
+ * most one part.
+ */
+export const MAX_FRAME_BYTES = 64 * 1024;
+/**
+ * Maximum size of a reassembled message, such as a recursive read of a large prefix. A larger
+ * response becomes an error.
+ */
+export const MAX_RPC_MESSAGE_BYTES = 256 * 1024 * 1024;
+/** Maximum total size of the incomplete messages on one connection. */
+export const MAX_PARTIAL_BYTES = 512 * 1024 * 1024;
+/**
+ * Maximum number of incomplete messages on one connection. Each starts with a full frame, so only
+ * tiny parts reach this before `MAX_PARTIAL_BYTES`.
+ */
 export const MAX_PARTIAL_MESSAGES = 8_192;
-/** Calls of one connection that have not been answered, in each direction: ten thousand blocking queries through one follower, and room. */
-export const maxCallsInFlight = 65_536;
-/** Bytes of calls waiting to be sent to one server; more are refused with `unavailable`. */
-export const maxQueuedCallBytes = 64 * 1024 * 1024;
-/** Bytes of answers waiting to be taken by one server; a reader that slow is cut off. */
-export const maxQueuedReplyBytes = 512 * 1024 * 1024;
-/** Bytes of raft messages waiting to be sent to one server; more are dropped, since raft repeats what matters. */
-export const maxQueuedRaftBytes = 16 * 1024 * 1024;
-/** Raft messages kept while a connection is being made. */
-export const maxRaftWhileDialing = 64;
-/** What a sender of a stream may have on its way before the reader asks for more. */
-export const streamWindowBytes = 1024 * 1024;
-/** Waiting times between attempts to connect: the first, and the longest. Doubled from one to the other, with up to half of it at random. */
-export const firstBackoffMs = 25;
-export const lastBackoffMs = 1_000;
-/** A connection on which nothing came for so long is asked for a sign of life… */
-export const pingAfterMs = 2_000;
-/** …and closed after this: the other machine is gone without a word. */
-export const silentAfterMs = 8_000;
-/** Addresses kept of servers heard of. A cluster has some dozen servers at most. */
-export const maxAddresses = 256;
-/** Connections accepted at a time, known or not: each client agent has one to one server. */
-export const maxConnections = 8_192;
-/** A host that sends what cannot be read is named in the log this often at most, and so many of them are remembered. */
-export const complaintEveryMs = 60_000;
-export const complaintsKept = 256;
+/**
+ * Maximum pending calls per connection and direction. Allows 10,000 blocking queries through one
+ * follower, with headroom.
+ */
+export const MAX_CALLS_IN_FLIGHT = 65_536;
+/** Maximum size of the requests queued for one server. Further calls fail with `unavailable`. */
+export const MAX_QUEUED_CALL_BYTES = 64 * 1024 * 1024;
+/**
+ * Maximum size of the responses queued for one peer. A peer that falls further behind is
+ * disconnected.
+ */
+export const MAX_QUEUED_REPLY_BYTES = 512 * 1024 * 1024;
+/**
+ * Maximum size of the Raft messages queued for one server. Further messages are dropped, since Raft
+ * retransmits.
+ */
+export const MAX_QUEUED_RAFT_BYTES = 16 * 1024 * 1024;
+/** Maximum number of Raft messages buffered while dialing. */
+export const MAX_RAFT_MESSAGES_WHILE_DIALING = 64;
+/**
+ * Flow-control window of a stream: the bytes that may be in flight before the reader grants more.
+ */
+export const STREAM_WINDOW_BYTES = 1024 * 1024;
+/**
+ * Initial and maximum reconnect backoff. The delay doubles, and up to half of it is random jitter.
+ */
+export const MIN_DIAL_BACKOFF_MS = 25;
+export const MAX_DIAL_BACKOFF_MS = 1_000;
+/** Idle time after which a connection is pinged. */
+export const PING_AFTER_MS = 2_000;
+/** Idle time after which the peer is considered dead and the connection is closed. */
+export const PEER_SILENCE_TIMEOUT_MS = 8_000;
+/** Maximum number of servers in the address book. A cluster has a few dozen at most. */
+export const MAX_ADDRESS_BOOK_ENTRIES = 256;
+/**
+ * Maximum number of open connections, including those without a handshake. Each client agent has
+ * one connection to one server.
+ */
+export const MAX_RPC_CONNECTIONS = 8_192;
+/** Minimum interval between protocol error logs for one host, and the number of hosts tracked. */
+export const PROTOCOL_ERROR_LOG_INTERVAL_MS = 60_000;
+export const MAX_PROTOCOL_ERROR_HOSTS = 256;

@@ -2,26 +2,26 @@ import type { Purpose } from "./hello.ts";
 import { HostLimit } from "./host-limit.ts";
 import * as limits from "./limits.ts";
 import type { Link } from "./link.ts";
-import type { RpcMeters } from "./meters.ts";
+import type { RpcMetrics } from "./metrics.ts";
 
-/** The connections that are open, both ways, and how many there may be. */
+/** Tracks the open incoming and outgoing connections and enforces the connection limits. */
 export class LinkTable {
   readonly #links = new Set<Link>();
   readonly #hosts: HostLimit;
-  readonly #meters: RpcMeters;
+  readonly #metrics: RpcMetrics;
 
-  /** @param maxPerHost connections that one host may have here; 0: no limit */
-  constructor(maxPerHost: number, meters: RpcMeters) {
+  /** `maxPerHost` is the maximum number of connections from one host, or 0 for no limit. */
+  constructor(maxPerHost: number, meters: RpcMetrics) {
     this.#hosts = new HostLimit(maxPerHost);
-    this.#meters = meters;
+    this.#metrics = meters;
   }
 
-  /** Those that are open now; more may open and close meanwhile. */
+  /** Returns a snapshot of the open connections. */
   all(): Link[] {
     return [...this.#links];
   }
 
-  /** A connection over which this address can be called. */
+  /** Returns a usable connection to this address, if any. */
   find(address: string, purpose: Purpose): Link | undefined {
     for (const link of this.#links)
       if (link.usable && link.hello !== undefined && link.purpose === purpose && (link.hello.address === address || link.dialed?.address === address))
@@ -33,34 +33,34 @@ export class LinkTable {
     this.#links.add(link);
   }
 
-  /** @returns why there is no room for this connection */
+  /** Adds an incoming connection. Returns the limit that it exceeds, if any. */
   accepted(link: Link): "host" | "all" | undefined {
-    this.#meters.acceptConn.add(1);
+    this.#metrics.acceptConn.add(1);
     this.#links.add(link);
     if (!this.#hosts.opened(link)) {
-      this.#meters.refusedConn.add(1);
+      this.#metrics.refusedConn.add(1);
       return "host";
     }
-    return this.#links.size > limits.maxConnections ? "all" : undefined;
+    return this.#links.size > limits.MAX_RPC_CONNECTIONS ? "all" : undefined;
   }
 
   closed(link: Link): void {
     this.#links.delete(link);
     this.#hosts.closed(link);
-    this.count();
+    this.updateGauges();
   }
 
-  /** Another limit for one host from now on; connections that are open stay. */
-  limit(maxPerHost: number): void {
+  /** Changes the per-host limit. Existing connections stay open. */
+  setHostLimit(maxPerHost: number): void {
     this.#hosts.change(maxPerHost);
   }
 
-  /** Sets the metrics of open connections anew: one has said who it is, or has closed. */
-  count(): void {
+  /** Updates the connection gauges. Called after a handshake or a close. */
+  updateGauges(): void {
     const open = [...this.#links].filter(({ hello }) => hello !== undefined);
     const tls = open.filter(({ peer }) => peer !== undefined).length;
-    this.#meters.tlsLinks.set(tls);
-    this.#meters.plainLinks.set(open.length - tls);
+    this.#metrics.tlsLinks.set(tls);
+    this.#metrics.plainLinks.set(open.length - tls);
   }
 
   fail(error: Error): void {

@@ -3,54 +3,59 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
 import type { MethodName, Streams } from "../../model/index.ts";
-import { type CallOptions, Calls, refusalOf } from "./calls.ts";
+import { type CallOptions, getOverloadReason, OutgoingCalls } from "./calls.ts";
 import type { Deadline } from "./deadlines.ts";
-import { asList, dispatch, dispatchData, type Ends } from "./dispatch.ts";
+import { asList, dispatch, dispatchData, type FrameTargets } from "./dispatch.ts";
 import { FRAME, FrameReader } from "./frames.ts";
-import { decodeHello, encodeHello, type Hello, type Purpose, refuseConsul } from "./hello.ts";
+import { decodeHello, encodeHello, type Hello, type Purpose, rejectConsulProtocol } from "./hello.ts";
 import * as limits from "./limits.ts";
-import type { Dialed, LinkHost } from "./link-host.ts";
+import type { DialTarget, LinkHost } from "./link-host.ts";
 import { Outbox } from "./outbox.ts";
 import { ConnectionLostError } from "./remote-error.ts";
 import { ReplyReader } from "./replies.ts";
 import { Retirement } from "./retirement.ts";
-import { serverFault, serverName, TLS_REQUIRED } from "./security.ts";
-import { Serving } from "./serving.ts";
+import { serverName, TLS_REQUIRED, verifyServerPeer } from "./security.ts";
+import { IncomingCalls } from "./serving.ts";
 import type { SIGN_CERTIFICATE } from "./signing.ts";
 
-/** First byte of a TLS connection (RFC 8446 §5.1). Ours begin with the length of a hello, whose first byte is 0. */
+/**
+ * First byte of a TLS connection (RFC 8446 §5.1). Plaintext connections start with the hello's
+ * length, whose first byte is 0.
+ */
 const TLS_HANDSHAKE = 0x16;
 
 /**
- * One connection between two servers, or a client and a server: the handshake, then calls, streams and raft messages in both directions.
+ * One connection between two servers, or between a client and a server. After the handshake it
+ * carries calls, streams and Raft messages in both directions.
  *
- * Errors of calls: those of the other server, with their code and text; `unavailable` when nothing was sent;
- * `leadership-lost` with the text `EOF` when the connection broke on the way; `timeout`.
+ * A call rejects with the remote error's code and message, with `unavailable` if nothing was sent,
+ * with `leadership-lost` and the message `EOF` if the connection broke in flight, or with
+ * `timeout`.
  */
 export class Link {
-  /** Where this end called; `undefined` when the other end did. */
-  readonly dialed: Dialed | undefined;
+  /** The dial target, or `undefined` for an incoming connection. */
+  readonly dialed: DialTarget | undefined;
   readonly remote: string;
   readonly #host: LinkHost<Link>;
   readonly #connection: Connection;
   readonly #outbox: Outbox;
   readonly #reader: FrameReader;
-  readonly #calls: Calls;
-  readonly #serving: Serving;
-  readonly #ends: Ends;
+  readonly #calls: OutgoingCalls;
+  readonly #serving: IncomingCalls;
+  readonly #frameTargets: FrameTargets;
   readonly #retirement: Retirement;
   readonly #replies = new ReplyReader();
   #hello: Hello | undefined;
-  #begun = false;
+  #receivedData = false;
   #securing = false;
   #peer: TlsPeer | undefined;
   #restriction: string | undefined;
-  #lastHeard: number;
+  #lastReceivedAt: number;
   #watch: Deadline | undefined;
   #closed = false;
   #reason: Error | undefined;
 
-  constructor(host: LinkHost<Link>, connection: Connection, dialed: Dialed | undefined) {
+  constructor(host: LinkHost<Link>, connection: Connection, dialed: DialTarget | undefined) {
     const { meters, logger } = host;
     const { remote } = connection;
     this.#host = host;
@@ -58,9 +63,9 @@ export class Link {
     this.dialed = dialed;
     this.remote = remote;
     this.#outbox = new Outbox(connection);
-    this.#reader = new FrameReader(limits.maxHelloBytes, (kind, body) => this.#frame(kind, body));
-    this.#calls = new Calls(this.#outbox, host.deadlines);
-    this.#serving = new Serving({
+    this.#reader = new FrameReader(limits.MAX_HELLO_BYTES, (kind, body) => this.#onFrame(kind, body));
+    this.#calls = new OutgoingCalls(this.#outbox, host.deadlines);
+    this.#serving = new IncomingCalls({
       outbox: this.#outbox,
       meters,
       logger,
@@ -72,29 +77,32 @@ export class Link {
     });
     this.#retirement = new Retirement({
       callsInFlight: () => this.#calls.size,
-      say: () => this.#outbox.urgent(FRAME.retire, encodeMsgpack([])),
+      sendRetire: () => this.#outbox.urgent(FRAME.retire, encodeMsgpack([])),
       end: () => this.#connection.end(),
     });
-    this.#ends = { calls: this.#calls, serving: this.#serving };
-    this.#lastHeard = host.clock.now();
-    this.#watch = host.deadlines.add(host.helloTimeoutMs, () => this.fail(new KvorumError("unavailable", "No handshake in time")));
+    this.#frameTargets = { calls: this.#calls, serving: this.#serving };
+    this.#lastReceivedAt = host.clock.now();
+    this.#watch = host.deadlines.add(host.helloTimeoutMs, () => this.fail(new KvorumError("unavailable", "Handshake timed out")));
     if (dialed === undefined) return;
-    if (host.security.verifyOutgoing) this.#askSecurely(dialed);
+    if (host.security.verifyOutgoing) this.#startClientTls(dialed);
     else this.#outbox.urgent(FRAME.hello, encodeHello(host.self(dialed.purpose)));
   }
 
   readonly handlers: ConnectionHandlers = {
-    onData: (bytes) => this.#data(bytes),
+    onData: (bytes) => this.#onData(bytes),
     onDrain: () => this.#outbox.drained(),
-    onClose: (error) => this.#gone(error),
+    onClose: (error) => this.#onClose(error),
   };
 
-  /** Who is at the other end; `undefined` before the handshake. */
+  /** The peer's hello, or `undefined` before the handshake. */
   get hello(): Hello | undefined {
     return this.#hello;
   }
 
-  /** What it is for; `client`, which may do least, before the other end has said so. */
+  /**
+   * The connection's purpose. Defaults to `client`, the least privileged, until the peer's hello
+   * arrives.
+   */
   get purpose(): Purpose {
     return this.dialed?.purpose ?? this.#hello?.purpose ?? "client";
   }
@@ -103,36 +111,38 @@ export class Link {
     return this.#closed;
   }
 
-  /** Who the other end is by its certificate; `undefined` where no TLS is spoken. */
+  /** The peer's TLS identity, or `undefined` on a plaintext connection. */
   get peer(): TlsPeer | undefined {
     return this.#peer;
   }
 
-  /** Closes the connection for this reason: calls on their way fail. */
+  /** Closes the connection with an error, failing all pending calls. */
   fail(error: Error): void {
     if (this.#closed) return;
     this.#reason ??= error;
     this.#connection.destroy();
   }
 
-  /** Whether it may be used for something new. */
+  /** Whether new calls may use this connection. */
   get usable(): boolean {
     return !this.#closed && !this.#retirement.begun;
   }
 
-  /** Ends the connection when all calls on it have been answered. Another must be there for new ones. */
+  /**
+   * Closes the connection once all pending calls have completed. New calls need another connection.
+   */
   retire(): void {
     this.#retirement.begin();
   }
 
-  /** The other end may ask for a certificate from now on, and is told this when it asks for anything else. */
-  restrict(why: string): void {
-    this.#restriction = why;
+  /** Restricts the peer to certificate requests. Other calls fail with `reason`. */
+  restrict(reason: string): void {
+    this.#restriction = reason;
   }
 
-  /** False when the queue is full and the message was dropped. */
+  /** Sends a Raft message. Returns false if it was dropped because the queue is full. */
   sendRaft(message: Uint8Array): boolean {
-    if (this.#outbox.urgentBytes > limits.maxQueuedRaftBytes) return false;
+    if (this.#outbox.urgentBytes > limits.MAX_QUEUED_RAFT_BYTES) return false;
     this.#outbox.urgent(FRAME.raft, message);
     return true;
   }
@@ -142,38 +152,38 @@ export class Link {
   }
 
   call(method: MethodName | typeof SIGN_CERTIFICATE, request: unknown, options: CallOptions): Promise<unknown> {
-    const refused = this.#refusal();
+    const refused = this.#getSendError();
     return refused === undefined ? this.#calls.call(method, request, options) : Promise.reject(refused);
   }
 
-  /** See `Calls.download`. */
+  /** See `OutgoingCalls.download`. */
   download(request: Streams["Snapshot.Save"]["request"]): Promise<Streams["Snapshot.Save"]["response"]> {
-    const refused = this.#refusal();
+    const refused = this.#getSendError();
     return refused === undefined ? this.#calls.download(request) : Promise.reject(refused);
   }
 
-  /** See `Calls.upload`. */
+  /** See `OutgoingCalls.upload`. */
   upload(request: object, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const refused = this.#refusal();
+    const refused = this.#getSendError();
     return refused === undefined ? this.#calls.upload(request, chunks) : Promise.reject(refused);
   }
 
-  #refusal(): KvorumError | undefined {
-    const why = this.#closed || this.#hello === undefined ? "Not connected" : refusalOf(this.#calls, this.#outbox);
-    return why === undefined ? undefined : new KvorumError("unavailable", `${why}: ${this.remote}`);
+  #getSendError(): KvorumError | undefined {
+    const reason = this.#closed || this.#hello === undefined ? "Not connected" : getOverloadReason(this.#calls, this.#outbox);
+    return reason === undefined ? undefined : new KvorumError("unavailable", `${reason}: ${this.remote}`);
   }
 
-  /** Nothing is said to a server before its certificate is believed. */
-  #askSecurely(dialed: Dialed): void {
+  /** Starts TLS, and sends the hello only after the server's certificate has been verified. */
+  #startClientTls(dialed: DialTarget): void {
     const { security } = this.#host;
     this.#secure(undefined, serverName(security, dialed.datacenter), (peer) => {
-      const fault = serverFault(security, peer, dialed.datacenter);
-      if (fault === undefined) {
+      const problem = verifyServerPeer(security, peer, dialed.datacenter);
+      if (problem === undefined) {
         this.#outbox.urgent(FRAME.hello, encodeHello(this.#host.self(dialed.purpose)));
         return;
       }
-      this.#host.insecure(this.remote, fault);
-      this.#turnAway(fault);
+      this.#host.insecure(this.remote, problem);
+      this.#rejectPeer(problem);
     });
   }
 
@@ -194,27 +204,28 @@ export class Link {
     });
   }
 
-  /** Closes the connection, and says why at both ends. */
-  #turnAway(why: string): void {
-    this.#outbox.urgent(FRAME.refuse, encodeMsgpack([why]));
+  /** Sends the rejection reason to the peer and closes the connection. */
+  #rejectPeer(reason: string): void {
+    this.#outbox.urgent(FRAME.refuse, encodeMsgpack([reason]));
     this.#outbox.flush();
-    this.#reason = new KvorumError("unavailable", why);
+    this.#reason = new KvorumError("unavailable", reason);
     this.#connection.end();
   }
 
-  #data(bytes: Buffer): void {
-    this.#lastHeard = this.#host.clock.now();
+  #onData(bytes: Buffer): void {
+    this.#lastReceivedAt = this.#host.clock.now();
     try {
-      if (!this.#begun && this.#peer === undefined && bytes[0] === TLS_HANDSHAKE) {
+      if (!this.#receivedData && this.#peer === undefined && bytes[0] === TLS_HANDSHAKE) {
         this.#secure(bytes, "", () => undefined);
         return;
       }
-      if (!this.#begun) refuseConsul(bytes);
-      this.#begun = true;
+      if (!this.#receivedData) rejectConsulProtocol(bytes);
+      this.#receivedData = true;
       this.#reader.push(bytes);
-      // A complete plaintext hello has been refused by now. There is no reason to wait for the rest of one.
+      // A complete plaintext hello was already rejected above. Reject a partial one without waiting
+      // for the rest.
       if (this.#isUnwantedPlaintext()) {
-        this.#turnAway(TLS_REQUIRED);
+        this.#rejectPeer(TLS_REQUIRED);
         this.#host.unreadable(this.remote, TLS_REQUIRED);
       }
     } catch (error) {
@@ -230,79 +241,80 @@ export class Link {
     return awaitsHello && this.dialed === undefined && this.#peer === undefined && this.#host.security.verifyIncoming;
   }
 
-  #frame(kind: number, body: Buffer): void {
+  #onFrame(kind: number, body: Buffer): void {
     if (this.#closed || this.#reason !== undefined) return;
-    if (this.#hello === undefined) this.#shake(kind, body);
-    else if (kind === FRAME.raft) this.#raft(body, this.#hello.id);
-    else if (kind === FRAME.dataUp || kind === FRAME.dataDown) dispatchData(this.#ends, kind, body);
-    else this.#control(kind, kind === FRAME.reply ? this.#replies.read(body) : decodeMsgpack(body));
+    if (this.#hello === undefined) this.#handleHandshake(kind, body);
+    else if (kind === FRAME.raft) this.#onRaftMessage(body, this.#hello.id);
+    else if (kind === FRAME.dataUp || kind === FRAME.dataDown) dispatchData(this.#frameTargets, kind, body);
+    else this.#onControlFrame(kind, kind === FRAME.reply ? this.#replies.read(body) : decodeMsgpack(body));
   }
 
-  /** Whoever is no server of this cluster has no say in it. */
-  #raft(body: Buffer, from: NodeId): void {
+  /** Accepts Raft messages only from servers of this cluster. */
+  #onRaftMessage(body: Buffer, from: NodeId): void {
     if (this.purpose !== "cluster") throw new KvorumError("corrupt", `Cannot take a raft message from a ${this.purpose}`);
     this.#host.raft(from, decodeMsgpack(body));
   }
 
-  #shake(kind: number, body: Buffer): void {
+  #handleHandshake(kind: number, body: Buffer): void {
     if (kind === FRAME.refuse) {
       const [text] = asList(decodeMsgpack(body));
-      const why = `Refused by ${this.remote}: ${String(text).slice(0, 200)}`;
-      this.#host.unreadable(this.remote, why);
-      this.fail(new KvorumError("unavailable", why));
+      const reason = `Refused by ${this.remote}: ${String(text).slice(0, 200)}`;
+      this.#host.unreadable(this.remote, reason);
+      this.fail(new KvorumError("unavailable", reason));
       return;
     }
     if (kind !== FRAME.hello) throw new KvorumError("corrupt", `Cannot read handshake: frame ${kind} came first`);
     const hello = decodeHello(body);
-    const refusal = this.#host.refuse(hello, this);
-    if (refusal !== undefined) {
-      this.#turnAway(refusal);
+    const rejection = this.#host.refuse(hello, this);
+    if (rejection !== undefined) {
+      this.#rejectPeer(rejection);
       return;
     }
     this.#hello = hello;
-    this.#reader.allow(limits.maxFrameBytes);
+    this.#reader.setLimit(limits.MAX_FRAME_BYTES);
     if (this.dialed === undefined) this.#outbox.urgent(FRAME.hello, encodeHello(this.#host.self("cluster")));
     this.#watchSilence();
     this.#host.opened(this, hello);
   }
 
-  /** The other machine may be gone without a word: nobody who is there stays silent when pinged. */
+  /** Detects a dead peer by pinging an idle connection and closing it if it stays silent. */
   #watchSilence(): void {
     if (this.#watch !== undefined) this.#host.deadlines.cancel(this.#watch);
-    this.#watch = this.#host.deadlines.add(limits.pingAfterMs, () => {
-      const silentMs = this.#host.clock.now() - this.#lastHeard;
-      if (silentMs >= limits.silentAfterMs) this.fail(new KvorumError("unavailable", `Nothing heard from ${this.remote} for ${Math.round(silentMs)} ms`));
+    this.#watch = this.#host.deadlines.add(limits.PING_AFTER_MS, () => {
+      const silentMs = this.#host.clock.now() - this.#lastReceivedAt;
+      if (silentMs >= limits.PEER_SILENCE_TIMEOUT_MS)
+        this.fail(new KvorumError("unavailable", `No data received from ${this.remote} for ${Math.round(silentMs)} ms`));
       else {
-        this.#retirement.look();
-        if (silentMs >= limits.pingAfterMs) this.#outbox.urgent(FRAME.ping, encodeMsgpack([]));
+        this.#retirement.poll();
+        if (silentMs >= limits.PING_AFTER_MS) this.#outbox.urgent(FRAME.ping, encodeMsgpack([]));
         this.#watchSilence();
       }
     });
   }
 
-  #control(kind: number, body: unknown): void {
+  #onControlFrame(kind: number, body: unknown): void {
     const fields = asList(body);
     if (kind === FRAME.ping) this.#outbox.urgent(FRAME.pong, encodeMsgpack([]));
-    else if (kind === FRAME.book) this.#book(fields);
-    else if (kind === FRAME.retire) this.#retirement.heard();
-    else if (kind !== FRAME.pong && !dispatch(this.#ends, kind, fields)) {
-      // A newer server may speak of things that this one does not know; it copes with silence.
+    else if (kind === FRAME.book) this.#onAddressBook(fields);
+    else if (kind === FRAME.retire) this.#retirement.onPeerRetire();
+    else if (kind !== FRAME.pong && !dispatch(this.#frameTargets, kind, fields)) {
+      // A newer peer may send unknown frame kinds, and tolerates getting no response.
       this.#host.logger.debug("Frame of unknown kind", { remote: this.remote, kind });
     }
   }
 
-  #book(entries: readonly unknown[]): void {
+  #onAddressBook(entries: readonly unknown[]): void {
     if (this.purpose === "cluster") this.#host.book(entries);
   }
 
-  #gone(error: Error | undefined): void {
+  #onClose(error: Error | undefined): void {
     if (this.#closed) return;
     this.#closed = true;
     this.#outbox.close();
     if (this.#watch !== undefined) this.#host.deadlines.cancel(this.#watch);
-    const why = new ConnectionLostError(this.#reason ?? error);
-    this.#calls.close(why);
-    this.#serving.close(why);
+    const reason = new ConnectionLostError(this.#reason ?? error);
+    this.#calls.close(reason);
+    this.#serving.close(reason);
     if (this.#securing && this.dialed === undefined && error !== undefined) this.#host.insecure(this.remote, error.message);
     this.#host.closed(this, this.#reason ?? error);
   }

@@ -7,26 +7,37 @@ export interface RpcOptions {
   readonly id: NodeId;
   readonly name: string;
   readonly datacenter: string;
-  /** `ip:port` to listen on, port 0 for any; empty for a client, which calls servers and is called by nobody. */
+  /**
+   * The `ip:port` to listen on; port 0 picks any. Empty for a client, which accepts no connections.
+   */
   readonly bind: string;
-  /** `ip:port` that others are told; a port 0 in it stands for the one bound. Empty for a client. */
+  /** The `ip:port` to advertise; port 0 means the bound port. Empty for a client. */
   readonly advertise: string;
-  /** Connections that one host may have here at a time, servers and agents alike; 0 or nothing: no limit. `limits.rpc_max_conns_per_client`. */
+  /**
+   * Maximum concurrent connections from one host (`limits.rpc_max_conns_per_client`). Unlimited if
+   * 0 or absent.
+   */
   readonly maxConnectionsPerHost?: number;
-  /** How long a caller may take to say who it is, milliseconds; 0 or nothing: the usual time. `limits.rpc_handshake_timeout`. */
+  /** The handshake timeout (`limits.rpc_handshake_timeout`). Uses the default if 0 or absent. */
   readonly helloTimeoutMs?: number;
-  /** Plain text when nothing is said. */
+  /** Defaults to plaintext. */
   readonly security?: RpcSecurity;
 }
 
-/** Who is called: by id, wherever it is; or whoever is at an address, in another datacenter where one is named. */
+/**
+ * The target of a call: a server ID, wherever that server is, or an address with an optional
+ * datacenter.
+ */
 export type Callee = { readonly id: NodeId; readonly address: string } | { readonly address: string; readonly datacenter?: string };
 
 export interface RpcCallOptions {
-  /** Milliseconds until `timeout`; those of the method when nothing is said. */
+  /** The call's timeout. Defaults to the method's. */
   readonly timeoutMs?: number;
-  /** How long the other end may hold the call, as it does with a blocking query. Comes on top, with the tenth at most that it adds by chance. */
+  /**
+   * How long the server may block the call, as for a blocking query. Added to the timeout, plus 10%
+   * for the server's jitter.
+   */
   readonly waitMs?: number;
-  /** Called with what ends the call early, here and at the other end. */
+  /** Receives a function that cancels the call at both ends. */
   readonly onCancel?: ((cancel: () => void) => void) | undefined;
 }

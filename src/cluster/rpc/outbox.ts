@@ -1,27 +1,27 @@
 import type { Connection } from "../../lib/platform/index.ts";
 import { encodeFrame, encodePart, fitsFrame } from "./frames.ts";
-import { maxFrameBytes } from "./limits.ts";
+import { MAX_FRAME_BYTES } from "./limits.ts";
 
-const partBytes = maxFrameBytes - 16;
-/** Small frames of one turn are joined up to this size: one system call for all of them. */
-const joinBytes = 64 * 1024;
+const PART_BYTES = MAX_FRAME_BYTES - 16;
+/** Small frames queued in the same tick are coalesced up to this size, to save system calls. */
+const COALESCE_BYTES = 64 * 1024;
 
-interface Bulk {
+interface BulkMessage {
   readonly id: number;
-  /** Kind and body when it goes in parts; a whole frame otherwise. */
+  /** A complete frame, or the kind and body of a message that is sent in parts. */
   readonly bytes: Buffer;
   readonly whole: boolean;
   offset: number;
 }
 
 /**
- * What waits to be sent on one connection: raft and control frames first, then calls and answers, large ones a part
- * at a time in turn, so that neither raft nor a small answer waits behind a large one.
+ * The send queue of one connection. Raft and control frames go first. Large requests and responses
+ * are sent round-robin, one part at a time, so that they do not delay Raft or small responses.
  */
 export class Outbox {
   readonly #connection: Connection;
   #urgent: Buffer[] = [];
-  #bulk: Bulk[] = [];
+  #bulk: BulkMessage[] = [];
   #urgentBytes = 0;
   #bulkBytes = 0;
   #nextPart = 1;
@@ -45,7 +45,7 @@ export class Outbox {
     if (fitsFrame(body.byteLength)) this.#pushUrgent(encodeFrame(kind, body));
     else {
       const whole = { id: this.#partId(), bytes: withKind(kind, body), whole: false, offset: 0 };
-      while (whole.offset < whole.bytes.byteLength) this.#pushUrgent(nextPiece(whole));
+      while (whole.offset < whole.bytes.byteLength) this.#pushUrgent(encodeNextPart(whole));
     }
     this.#schedule();
   }
@@ -58,7 +58,7 @@ export class Outbox {
     this.#schedule();
   }
 
-  /** A frame that is encoded already, behind the other calls and answers. */
+  /** Queues an encoded frame behind the other requests and responses. */
   bulkFrame(frame: Buffer): void {
     this.#bulk.push({ id: 0, bytes: frame, whole: true, offset: 0 });
     this.#bulkBytes += frame.byteLength;
@@ -70,7 +70,7 @@ export class Outbox {
     this.#flush();
   }
 
-  /** Sends at once what can be sent. */
+  /** Immediately writes as much as the connection accepts. */
   flush(): void {
     this.#flush();
   }
@@ -104,32 +104,32 @@ export class Outbox {
 
   #flush(): void {
     while (!this.#full && !this.#closed && (this.#urgent.length > 0 || this.#bulk.length > 0)) {
-      const pieces = this.#urgent;
+      const frames = this.#urgent;
       let bytes = this.#urgentBytes;
       this.#urgent = [];
       this.#urgentBytes = 0;
-      bytes += this.#takeBulk(pieces, joinBytes - bytes);
-      this.#full = !this.#connection.write(pieces.length === 1 && pieces[0] !== undefined ? pieces[0] : Buffer.concat(pieces, bytes));
+      bytes += this.#takeBulk(frames, COALESCE_BYTES - bytes);
+      this.#full = !this.#connection.write(frames.length === 1 && frames[0] !== undefined ? frames[0] : Buffer.concat(frames, bytes));
     }
   }
 
-  /** Takes up to about `room` bytes of calls and answers, a piece of each in turn. */
-  #takeBulk(into: Buffer[], room: number): number {
+  /** Dequeues about `budget` bytes of requests and responses, one part of each message in turn. */
+  #takeBulk(into: Buffer[], budget: number): number {
     let taken = 0;
     let at = 0;
-    const again: Bulk[] = [];
-    while (taken < room) {
+    const unfinished: BulkMessage[] = [];
+    while (taken < budget) {
       const next = this.#bulk[at];
       if (next === undefined) break;
       at++;
-      const piece = next.whole ? next.bytes : nextPiece(next);
-      taken += piece.byteLength;
-      into.push(piece);
+      const part = next.whole ? next.bytes : encodeNextPart(next);
+      taken += part.byteLength;
+      into.push(part);
       if (next.whole || next.offset >= next.bytes.byteLength) this.#bulkBytes -= next.bytes.byteLength;
-      else again.push(next);
+      else unfinished.push(next);
     }
     this.#bulk.splice(0, at);
-    for (const rest of again) this.#bulk.push(rest);
+    for (const rest of unfinished) this.#bulk.push(rest);
     return taken;
   }
 }
@@ -141,9 +141,9 @@ function withKind(kind: number, body: Uint8Array): Buffer {
   return bytes;
 }
 
-function nextPiece(message: Bulk): Buffer {
-  const end = Math.min(message.bytes.byteLength, message.offset + partBytes);
-  const piece = encodePart({ id: message.id, last: end === message.bytes.byteLength, bytes: message.bytes.subarray(message.offset, end) });
+function encodeNextPart(message: BulkMessage): Buffer {
+  const end = Math.min(message.bytes.byteLength, message.offset + PART_BYTES);
+  const part = encodePart({ id: message.id, last: end === message.bytes.byteLength, bytes: message.bytes.subarray(message.offset, end) });
   message.offset = end;
-  return piece;
+  return part;
 }

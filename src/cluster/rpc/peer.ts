@@ -3,19 +3,19 @@ import type { NodeId } from "../../lib/util/ids.ts";
 import * as limits from "./limits.ts";
 import type { Link } from "./link.ts";
 
-/** What a peer needs from the room. */
+/** The services that a peer needs from the RPC layer. */
 export interface PeerHost {
   addresses(id: NodeId): readonly string[];
-  /** Resolves when the handshake is done. */
+  /** Resolves when the handshake has completed. */
   dial(address: string): Promise<Link>;
   after(ms: number, run: () => void): Disposable;
-  /** A whole number from 0 to `below` - 1. */
+  /** Returns a random integer from 0 to `below` - 1. */
   random(below: number): number;
   unreachable(id: NodeId): void;
   dropped(): void;
 }
 
-/** Another server as this one reaches it: its connections, and making one when there is none. */
+/** Manages the connections to one other server, and dials it on demand. */
 export class Peer {
   readonly id: NodeId;
   readonly #host: PeerHost;
@@ -34,7 +34,10 @@ export class Peer {
     this.#host = host;
   }
 
-  /** The connection in use: the oldest that lives, since order holds within one. */
+  /**
+   * The connection in use. The oldest open one is preferred, because messages are ordered only
+   * within a connection.
+   */
   get link(): Link | undefined {
     return this.#links.find((link) => link.usable) ?? this.#links.find((link) => !link.closed);
   }
@@ -49,7 +52,7 @@ export class Peer {
     for (const waiter of this.#waiting.splice(0)) waiter.resolve(link);
   }
 
-  /** A connection ended. When it was the last, the peer counts as unreachable until it is connected again. */
+  /** Removes a closed connection. If it was the last one, reports the peer as unreachable. */
   detach(link: Link): void {
     const at = this.#links.indexOf(link);
     if (at < 0) return;
@@ -66,11 +69,14 @@ export class Peer {
       return;
     }
     this.#dial();
-    if (this.#dialing && this.#queue.length < limits.maxRaftWhileDialing) this.#queue.push(message);
+    if (this.#dialing && this.#queue.length < limits.MAX_RAFT_MESSAGES_WHILE_DIALING) this.#queue.push(message);
     else this.#host.dropped();
   }
 
-  /** A connection, made when there is none. Rejects with `unavailable` when the attempt fails, or at once within the time between attempts. */
+  /**
+   * Returns a connection, dialing if necessary. Rejects with `unavailable` if the dial fails, or
+   * immediately during backoff.
+   */
   connected(): Promise<Link> {
     const link = this.link;
     if (link !== undefined) return Promise.resolve(link);
@@ -79,8 +85,8 @@ export class Peer {
     return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }));
   }
 
-  /** Something new is known of where it is: tries at once. */
-  nudge(): void {
+  /** Cancels the backoff and dials immediately. Called when a new address is learned. */
+  redialNow(): void {
     this.#backoff?.[Symbol.dispose]();
     this.#backoff = undefined;
     if (this.link === undefined) this.#dial();
@@ -104,7 +110,7 @@ export class Peer {
     this.#host.dial(address).then(
       (link) => {
         this.#dialing = false;
-        // Somebody else may live at an address that this one had: then it was no success for this one.
+        // Another server may have taken over the address, which counts as a failed dial.
         if (link.hello?.id === this.id) this.#failures = 0;
         else this.#failed(`${address} belongs to another server now`);
       },
@@ -115,11 +121,11 @@ export class Peer {
     );
   }
 
-  #failed(why: string): void {
+  #failed(reason: string): void {
     if (this.#closed || this.link !== undefined) return;
-    this.#lastError = why;
+    this.#lastError = reason;
     this.#queue = [];
-    const wait = Math.min(limits.lastBackoffMs, limits.firstBackoffMs * 2 ** Math.min(this.#failures, 16));
+    const wait = Math.min(limits.MAX_DIAL_BACKOFF_MS, limits.MIN_DIAL_BACKOFF_MS * 2 ** Math.min(this.#failures, 16));
     this.#failures++;
     this.#backoff = this.#host.after(wait + this.#host.random(Math.ceil(wait / 2)), () => {
       this.#backoff = undefined;

@@ -4,7 +4,7 @@ import type { Hello } from "./hello.ts";
 import type { Link } from "./link.ts";
 import { Peer, type PeerHost } from "./peer.ts";
 
-/** The other servers of this cluster: where they are, and the connection to each. */
+/** Tracks the addresses of and connections to the other servers of this cluster. */
 export class Peers {
   readonly book = new AddressBook();
   readonly #self: NodeId;
@@ -20,36 +20,38 @@ export class Peers {
     return this.#peers.get(id);
   }
 
-  /** The server that the configuration has at this address. */
+  /** Records a server's address from the Raft configuration and returns its peer. */
   configured(id: NodeId, address: string): Peer {
-    this.book.note(id, address, "configured");
-    return this.#peer(id);
+    this.book.record(id, address, "configured");
+    return this.#getOrCreatePeer(id);
   }
 
-  /** The pool of members says where a server is. Whoever waits for it tries there at once. */
+  /** Records a server's address from gossip, and redials immediately if it is new. */
   located(id: NodeId, address: string): void {
     const known = this.book.addresses(id).includes(address);
-    this.book.note(id, address, "member");
-    if (!known) this.#peers.get(id)?.nudge();
+    this.book.record(id, address, "member");
+    if (!known) this.#peers.get(id)?.redialNow();
   }
 
-  /** Other servers say where servers are. */
-  heard(entries: unknown): void {
-    for (const id of this.book.hear(entries)) if (id !== this.#self) this.#peers.get(id)?.nudge();
+  /** Records the addresses relayed by another server. */
+  handleRelayedAddresses(entries: unknown): void {
+    for (const id of this.book.mergeRelayed(entries)) if (id !== this.#self) this.#peers.get(id)?.redialNow();
   }
 
-  /** @returns whether the server is new or has moved */
+  /**
+   * Adds a connection to its peer. Returns whether the server is new or has changed its address.
+   */
   attach(link: Link, { id, address }: Hello): boolean {
     const moved = this.book.announced(id) !== address;
-    this.book.note(id, address, "announced");
-    this.#peer(id).attach(link);
+    this.book.record(id, address, "announced");
+    this.#getOrCreatePeer(id).attach(link);
     return moved;
   }
 
   detach(link: Link, id: NodeId): void {
     const peer = this.#peers.get(id);
     peer?.detach(link);
-    // Whoever came of its own accord and is no server of this cluster leaves nothing behind.
+    // Forget a disconnected peer that is not a known member of this cluster.
     if (peer?.link !== undefined || this.book.configured(id)) return;
     peer?.close();
     this.#peers.delete(id);
@@ -60,7 +62,7 @@ export class Peers {
     for (const peer of this.#peers.values()) peer.close();
   }
 
-  #peer(id: NodeId): Peer {
+  #getOrCreatePeer(id: NodeId): Peer {
     let peer = this.#peers.get(id);
     if (peer === undefined) {
       peer = new Peer(id, this.#host);

@@ -23,7 +23,10 @@ const CODES: Readonly<Record<ErrorCode, true>> = {
   internal: true,
 };
 
-/** The connection to another server broke while a call was on its way: it may have been done. The text is Consul's. */
+/**
+ * The connection broke while a call was in flight, so the call may have been applied. The message
+ * matches Consul's.
+ */
 export class ConnectionLostError extends KvorumError {
   override readonly name = "ConnectionLostError";
 
@@ -32,13 +35,16 @@ export class ConnectionLostError extends KvorumError {
   }
 }
 
-/** Code and text as they go over the wire, and the detail where there is one. A fault of Kvorum's own goes as `internal`. */
+/**
+ * Encodes an error as its code, message and optional detail. Unexpected errors are sent as
+ * `internal`.
+ */
 export function encodeError(error: unknown): readonly [ErrorCode, string, detail?: string] {
   if (!(error instanceof KvorumError)) return ["internal", messageOf(error)];
   return error.detail === "" ? [error.code, error.message] : [error.code, error.message, error.detail];
 }
 
-/** The other server's error as it was there; a code that this version does not know counts as `internal`. */
+/** Reconstructs a remote error. An unknown code becomes `internal`. */
 export function decodeError(code: unknown, text: unknown, detail: unknown): KvorumError {
   const known = typeof code === "string" && Object.hasOwn(CODES, code) ? (code as ErrorCode) : "internal";
   return new KvorumError(known, typeof text === "string" ? text : "Unknown error", { detail: typeof detail === "string" ? detail : "" });

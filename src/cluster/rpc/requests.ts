@@ -6,15 +6,19 @@ export function isMethod(name: unknown): name is MethodName {
   return typeof name === "string" && Object.hasOwn(METHODS, name);
 }
 
-/** Throws `bad-request` on anything but a request of the method: what reaches the log must be sound, whoever sent it. */
+/**
+ * Validates a request and throws `bad-request` if it is invalid. Everything that reaches the Raft
+ * log must be well-formed, regardless of the sender.
+ */
 export function decodeRequest<M extends MethodName>(method: M, value: unknown): RequestOf<M> {
-  const shape: Shape<RequestOf<MethodName>> = METHODS[method].request;
-  return decode(`request of ${method}`, shape, value) as RequestOf<M>; // as its own shape made it
+  const schema: Shape<RequestOf<MethodName>> = METHODS[method].request;
+  // validated by the method's schema
+  return decode(`request of ${method}`, schema, value) as RequestOf<M>;
 }
 
-function decode<T>(what: string, shape: Shape<T>, value: unknown): T {
+function decode<T>(what: string, schema: Shape<T>, value: unknown): T {
   try {
-    return shape(value, "request");
+    return schema(value, "request");
   } catch (error) {
     if (error instanceof ShapeError) throw new BadRequestError(`Cannot read ${what}: ${error.fault}`, { cause: error });
     throw error;
@@ -28,7 +32,10 @@ type StreamRequest =
 const save = record<Streams["Snapshot.Save"]["request"]>({ options: readOptionsShape });
 const restore = record<Omit<Streams["Snapshot.Restore"]["request"], "body">>({ options: writeOptionsShape });
 
-/** Throws `bad-request` on an unknown stream, and on anything but its request. */
+/**
+ * Validates a stream request. Throws `bad-request` if the stream is unknown or the request is
+ * invalid.
+ */
 export function decodeStreamRequest(name: unknown, value: unknown): StreamRequest {
   if (name === "Snapshot.Save") return { name, request: decode(`request of stream ${name}`, save, value) };
   if (name === "Snapshot.Restore") return { name, request: decode(`request of stream ${name}`, restore, value) };

@@ -1,46 +1,47 @@
-/** What the end of a connection in good order needs of it. */
+/** The link operations needed to close a connection gracefully. */
 export interface RetiringLink {
-  /** Calls that this end began and that are not answered. */
+  /** Returns the number of pending outgoing calls. */
   readonly callsInFlight: () => number;
-  /** Tells the other end that this one has nothing more to ask here. */
-  readonly say: () => void;
+  /** Notifies the peer that this end will send no more calls. */
+  readonly sendRetire: () => void;
   readonly end: () => void;
 }
 
 /**
- * How a connection ends without a lost call: each end begins nothing new on it, says so when its own calls are answered, and the last to say it closes. An older
- * server never says it; then the connection stays, and nobody uses it.
+ * Closes a connection gracefully, without losing calls. Each end stops starting new calls and sends
+ * a `retire` frame once its own calls have completed. The last end to do so closes the connection.
+ * An older server never sends the frame, so the connection then stays open but unused.
  */
 export class Retirement {
   readonly #link: RetiringLink;
-  #begun = false;
-  #said = false;
-  #heard = false;
+  #started = false;
+  #sentRetire = false;
+  #receivedRetire = false;
 
   constructor(link: RetiringLink) {
     this.#link = link;
   }
 
   get begun(): boolean {
-    return this.#begun;
+    return this.#started;
   }
 
   begin(): void {
-    this.#begun = true;
-    this.look();
+    this.#started = true;
+    this.poll();
   }
 
-  /** The other end has nothing more to ask. */
-  heard(): void {
-    this.#heard = true;
+  /** Handles the peer's `retire` frame. */
+  onPeerRetire(): void {
+    this.#receivedRetire = true;
     this.begin();
   }
 
-  /** To be called now and then: goes on when calls have been answered. */
-  look(): void {
-    if (!this.#begun || this.#link.callsInFlight() > 0) return;
-    if (!this.#said) this.#link.say();
-    this.#said = true;
-    if (this.#heard) this.#link.end();
+  /** Advances the shutdown if all calls have completed. Call this periodically. */
+  poll(): void {
+    if (!this.#started || this.#link.callsInFlight() > 0) return;
+    if (!this.#sentRetire) this.#link.sendRetire();
+    this.#sentRetire = true;
+    if (this.#receivedRetire) this.#link.end();
   }
 }

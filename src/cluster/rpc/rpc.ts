@@ -8,30 +8,30 @@ import { type Backend, METHODS, type MethodName, type RequestOf, type ResponseOf
 import type { AddressBook } from "./address-book.ts";
 import { Deadlines } from "./deadlines.ts";
 import { Dialer } from "./dialer.ts";
-import { ForeignCallers } from "./foreign-callers.ts";
-import { type Hello, type Purpose, strangerFault } from "./hello.ts";
+import { type Hello, type Purpose, validatePeerHello } from "./hello.ts";
 import * as limits from "./limits.ts";
 import { Link } from "./link.ts";
 import type { LinkHost } from "./link-host.ts";
 import { LinkTable } from "./link-table.ts";
-import { type RpcMeters, rpcMeters } from "./meters.ts";
+import { createRpcMetrics, type RpcMetrics } from "./metrics.ts";
 import type { Callee, RpcCallOptions, RpcOptions } from "./options.ts";
 import { Peers } from "./peers.ts";
-import { callerFault, mayAskForCertificate, type PeerGuard, PLAIN, type RpcPeer, type RpcSecurity } from "./security.ts";
-import { type CertificateSigner, decodeSigningRequest, SIGN_CERTIFICATE, type SignedCertificate, type SigningRequest, signTimeoutMs } from "./signing.ts";
+import { ProtocolErrorLog } from "./protocol-error-log.ts";
+import { mayRequestCertificate, type PeerGuard, PLAINTEXT_SECURITY, type RpcPeer, type RpcSecurity, verifyIncomingPeer } from "./security.ts";
+import { type CertificateSigner, decodeSigningRequest, SIGN_CERTIFICATE, SIGN_TIMEOUT_MS, type SignedCertificate, type SigningRequest } from "./signing.ts";
 
 /**
- * The server port: takes calls of other servers and calls them, and carries raft's messages (raft's `RaftTransport`),
- * all on one connection between two servers, whichever of them made it.
+ * The RPC transport. Carries calls in both directions and Raft messages (it implements
+ * `RaftTransport`) over a single connection per pair of servers, regardless of which one dialed.
  *
- * Errors of calls: see `Link`.
+ * See `Link` for the errors that calls reject with.
  */
 export class Rpc implements AsyncDisposable {
   readonly #options: RpcOptions;
   readonly #scope = new Scope();
   readonly #logger: Logger;
-  readonly #meters: RpcMeters;
-  readonly #foreignCallers: ForeignCallers;
+  readonly #metrics: RpcMetrics;
+  readonly #protocolErrors: ProtocolErrorLog;
   readonly #deadlines: Deadlines;
   readonly #peers: Peers;
   readonly #links: LinkTable;
@@ -42,7 +42,7 @@ export class Rpc implements AsyncDisposable {
   #signer: CertificateSigner = () => Promise.reject(new KvorumError("permission-denied", "No certificates are given here"));
   #encoded: { readonly message: unknown; readonly bytes: Uint8Array } | undefined;
   #handler: Backend | undefined;
-  #guests: Backend | undefined;
+  #externalHandler: Backend | undefined;
   #guard: PeerGuard | undefined;
   #raft: { readonly handler: (from: NodeId, message: unknown) => void; readonly onUnreachable: (id: NodeId) => void } | undefined;
 
@@ -50,10 +50,10 @@ export class Rpc implements AsyncDisposable {
     const { platform } = options;
     this.#options = options;
     this.#logger = platform.log.logger.named("rpc");
-    this.#meters = rpcMeters(platform.metrics);
-    this.#foreignCallers = new ForeignCallers(platform.clock, this.#logger);
+    this.#metrics = createRpcMetrics(platform.metrics);
+    this.#protocolErrors = new ProtocolErrorLog(platform.clock, this.#logger);
     this.#deadlines = new Deadlines(platform.clock);
-    this.#links = new LinkTable(options.maxConnectionsPerHost ?? 0, this.#meters);
+    this.#links = new LinkTable(options.maxConnectionsPerHost ?? 0, this.#metrics);
     this.#dialer = new Dialer(platform.network, (connection, to) => {
       const link = new Link(this.#host, connection, to);
       this.#links.dialed(link);
@@ -64,43 +64,43 @@ export class Rpc implements AsyncDisposable {
       after: (ms, run) => platform.clock.after(ms, run),
       random: (below) => platform.random.int(below),
       unreachable: (id) => this.#raft?.onUnreachable(id),
-      dropped: () => this.#meters.raftDropped.add(1),
+      dropped: () => this.#metrics.raftDropped.add(1),
     });
-    this.#security = options.security ?? PLAIN;
+    this.#security = options.security ?? PLAINTEXT_SECURITY;
     const security = (): RpcSecurity => this.#security;
     this.#host = {
       get security() {
         return security();
       },
-      insecure: (remote, why) => this.#insecure(remote, why),
-      helloTimeoutMs: options.helloTimeoutMs || limits.helloTimeoutMs,
+      insecure: (remote, reason) => this.#onTlsRejected(remote, reason),
+      helloTimeoutMs: options.helloTimeoutMs || limits.HELLO_TIMEOUT_MS,
       clock: platform.clock,
       deadlines: this.#deadlines,
       logger: this.#logger,
-      meters: this.#meters,
+      meters: this.#metrics,
       self: (purpose) => ({ ...this.self, purpose }),
-      handler: (link) => this.#handlerFor(link),
-      refuse: (hello, link) => this.#refuse(hello, link),
+      handler: (link) => this.#getHandler(link),
+      refuse: (hello, link) => this.#validatePeer(hello, link),
       sign: async (request, caller) => this.#signer(decodeSigningRequest(request), caller),
       opened: (link, hello) => this.#opened(link, hello),
       closed: (link, error) => this.#closed(link, error),
-      unreadable: (remote, why) => this.#foreignCallers.complain(remote, why),
+      unreadable: (remote, reason) => this.#protocolErrors.report(remote, reason),
       raft: (from, message) => {
-        this.#meters.raftHandoff.add(1);
+        this.#metrics.raftHandoff.add(1);
         this.#raft?.handler(from, message);
       },
-      book: (entries) => this.#peers.heard(entries),
+      book: (entries) => this.#peers.handleRelayedAddresses(entries),
     };
   }
 
-  /** Rejects with `unavailable` when the address is taken or not ours. */
+  /** Starts the transport. Rejects with `unavailable` if the address is in use or not local. */
   static async start(options: RpcOptions): Promise<Rpc> {
     const rpc = new Rpc(options);
     rpc.#open(options.bind === "" ? undefined : await options.platform.network.listen(options.bind, (connection) => rpc.#accept(connection)));
     return rpc;
   }
 
-  /** `ip:port` that others are told. */
+  /** The advertised `ip:port`. */
   get address(): string {
     return this.#address;
   }
@@ -118,15 +118,18 @@ export class Rpc implements AsyncDisposable {
     return this.#peers.book;
   }
 
-  /** Deadlines of this server's calls; others may share the timer. */
+  /** The deadline scheduler for this server's calls. Other components may share it. */
   get deadlines(): Deadlines {
     return this.#deadlines;
   }
 
-  /** Sets who answers calls of servers, and of clients and other datacenters; before that they are refused with `no-leader`. */
-  serve(handler: Backend, guests: Backend = handler): void {
+  /**
+   * Sets the backend for calls from this cluster's servers, and the one for clients and other
+   * datacenters. Until then, calls fail with `no-leader`.
+   */
+  serve(handler: Backend, externalHandler: Backend = handler): void {
     this.#handler = handler;
-    this.#guests = guests;
+    this.#externalHandler = externalHandler;
   }
 
   /** Applies the guard to all further handshakes and calls. */
@@ -140,10 +143,10 @@ export class Rpc implements AsyncDisposable {
       if (link.hello !== undefined && matches({ hello: link.hello, certificate: link.peer })) link.fail(new KvorumError("unavailable", reason));
   }
 
-  #handlerFor({ purpose, hello, peer }: Link): Backend | undefined {
+  #getHandler({ purpose, hello, peer }: Link): Backend | undefined {
     if (purpose === "cluster") return this.#handler;
-    if (this.#guests === undefined || this.#guard === undefined || hello?.purpose !== "client") return this.#guests;
-    return this.#guard.restrict(this.#guests, { hello, certificate: peer });
+    if (this.#externalHandler === undefined || this.#guard === undefined || hello?.purpose !== "client") return this.#externalHandler;
+    return this.#guard.restrict(this.#externalHandler, { hello, certificate: peer });
   }
 
   receive(handler: (from: NodeId, message: unknown) => void, onUnreachable: (id: NodeId) => void): void {
@@ -155,7 +158,7 @@ export class Rpc implements AsyncDisposable {
     this.#peers.configured(to, address).send(this.#encode(message));
   }
 
-  /** Raft sends one message to several servers: it is encoded once. */
+  /** Encodes a Raft message, caching the last one because Raft sends it to several servers. */
   #encode(message: unknown): Uint8Array {
     const last = this.#encoded;
     if (last !== undefined && last.message === message) return last.bytes;
@@ -164,54 +167,61 @@ export class Rpc implements AsyncDisposable {
     return bytes;
   }
 
-  /** Whether there is a connection to this server now. */
+  /** Reports whether there is an open connection to the server. */
   connectedTo(id: NodeId): boolean {
     return this.#peers.find(id)?.link !== undefined;
   }
 
-  /** Connects to a server that was known once, so that it learns where this one is now. Failure is only logged. */
+  /**
+   * Connects to a previously known server so that it learns this server's current address. Failures
+   * are only logged.
+   */
   contact(id: NodeId, address: string): void {
     if (id === this.#options.id || this.#scope.closed) return;
-    inBackground(this.#peers.configured(id, address).connected(), (error) => this.#logger.debug("Server not reached", { id, error: messageOf(error) }));
+    inBackground(this.#peers.configured(id, address).connected(), (error) => this.#logger.debug("Failed to contact server", { id, error: messageOf(error) }));
   }
 
-  /** The pool of members says where a server is. Whoever waits for it tries there at once. */
+  /** Records a server's address from gossip, and redials immediately if it is new. */
   located(id: NodeId, address: string): void {
     if (id === this.#options.id || this.#scope.closed) return;
     this.#peers.located(id, address);
   }
 
   async call<M extends MethodName>(to: Callee, method: M, request: RequestOf<M>, options: RpcCallOptions = {}): Promise<ResponseOf<M>> {
-    const link = await this.#linkTo(to);
-    // Servers of one cluster trust each other's answers as they trust each other's log entries.
+    const link = await this.#getLink(to);
+    // Responses are not validated: servers of one cluster trust them just as they trust each
+    // other's log entries.
     const timeoutMs = options.timeoutMs ?? METHODS[method].timeoutMs + 1.1 * (options.waitMs ?? 0);
     return (await link.call(method, request, { timeoutMs, onCancel: options.onCancel })) as ResponseOf<M>;
   }
 
   async saveSnapshot(to: Callee, request: Streams["Snapshot.Save"]["request"]): Promise<Streams["Snapshot.Save"]["response"]> {
-    return (await this.#linkTo(to)).download(request);
+    return (await this.#getLink(to)).download(request);
   }
 
   async restoreSnapshot(to: Callee, request: Streams["Snapshot.Restore"]["request"]): Promise<void> {
     const { body, ...rest } = request;
-    await (await this.#linkTo(to)).upload(rest, body);
+    await (await this.#getLink(to)).upload(rest, body);
   }
 
-  /** Sets who signs certificates for agents that ask for one; before that nobody does. */
+  /** Sets the handler for certificate signing requests. Until then, they are rejected. */
   signCertificates(signer: CertificateSigner): void {
     this.#signer = signer;
   }
 
-  /** Asks a server for a certificate of this agent. Rejects with `permission-denied` where it gives none. */
+  /**
+   * Requests a certificate for this agent. Rejects with `permission-denied` if the server does not
+   * issue one.
+   */
   async requestCertificate(address: string, request: string, introduction?: SigningRequest["introduction"]): Promise<SignedCertificate> {
-    const link = await this.#linkTo({ address });
+    const link = await this.#getLink({ address });
     const asked = { request, agentId: this.#options.id, ...(introduction === undefined ? {} : { introduction }) } satisfies SigningRequest;
-    return (await link.call(SIGN_CERTIFICATE, asked, { timeoutMs: signTimeoutMs, onCancel: undefined })) as SignedCertificate;
+    return (await link.call(SIGN_CERTIFICATE, asked, { timeoutMs: SIGN_TIMEOUT_MS, onCancel: undefined })) as SignedCertificate;
   }
 
-  /** Who is at this address. */
+  /** Connects to an address and returns the server's hello. */
   async greet(address: string): Promise<Hello> {
-    const hello = (await this.#linkTo({ address })).hello;
+    const hello = (await this.#getLink({ address })).hello;
     if (hello === undefined) throw new KvorumError("unavailable", `Cannot reach server at ${address}`);
     return hello;
   }
@@ -233,7 +243,7 @@ export class Rpc implements AsyncDisposable {
     });
   }
 
-  #linkTo(to: Callee): Promise<Link> {
+  #getLink(to: Callee): Promise<Link> {
     if (this.#scope.closed) return Promise.reject(new KvorumError("unavailable", "Server is closing"));
     if ("id" in to) return this.#peers.configured(to.id, to.address).connected();
     const { address, datacenter = this.#options.datacenter } = to;
@@ -242,12 +252,17 @@ export class Rpc implements AsyncDisposable {
     return link === undefined ? this.#dialer.shared({ address, purpose, datacenter }) : Promise.resolve(link);
   }
 
-  /** Another limit for connections of one host from now on; those that are open stay. 0: none. */
+  /**
+   * Changes the per-host connection limit, where 0 means unlimited. Existing connections stay open.
+   */
   limitConnections(maxPerHost: number): void {
-    this.#links.limit(maxPerHost);
+    this.#links.setHostLimit(maxPerHost);
   }
 
-  /** Other certificates and rules from now on. Connections that are open are replaced by new ones, and end when their calls have been answered. */
+  /**
+   * Applies new TLS settings. Open connections are replaced, and close once their calls have
+   * completed.
+   */
   secure(security: RpcSecurity): void {
     this.#security = security;
     for (const link of this.#links.all()) if (link.hello !== undefined && link.usable) this.#replace(link, link.hello);
@@ -256,54 +271,56 @@ export class Rpc implements AsyncDisposable {
   #replace(link: Link, hello: Hello): void {
     const address = link.dialed?.address ?? (link.purpose === "cluster" ? hello.address : "");
     if (address === "") {
-      // Whoever called may call again, if it can.
-      if (callerFault(this.#security, link.peer, hello) !== undefined) link.retire();
+      // An incoming connection cannot be redialed from here. Retire it if it violates the new
+      // settings, and let the peer reconnect.
+      if (verifyIncomingPeer(this.#security, link.peer, hello) !== undefined) link.retire();
       return;
     }
     inBackground(
       this.#dialer.dial({ address, purpose: link.purpose, datacenter: hello.datacenter }).then(() => link.retire()),
-      (error) => this.#logger.warn("Connection stays as it was: no new one can be made", { remote: link.remote, error: messageOf(error) }),
+      (error) => this.#logger.warn("Failed to open a replacement connection; keeping the existing one", { remote: link.remote, error: messageOf(error) }),
     );
   }
 
-  #insecure(remote: string, why: string): void {
-    this.#meters.refusedTls.add(1);
-    this.#foreignCallers.complain(remote, why);
+  #onTlsRejected(remote: string, reason: string): void {
+    this.#metrics.refusedTls.add(1);
+    this.#protocolErrors.report(remote, reason);
   }
 
   #accept(connection: Connection): ConnectionHandlers {
     const link = new Link(this.#host, connection, undefined);
     const full = this.#links.accepted(link);
     if (full === "host") {
-      this.#foreignCallers.complain(connection.remote, "rpc_max_conns_per_client exceeded");
-      link.fail(new KvorumError("unavailable", "Too many connections of one client"));
+      this.#protocolErrors.report(connection.remote, "rpc_max_conns_per_client exceeded");
+      link.fail(new KvorumError("unavailable", "Too many connections from this client"));
     } else if (full === "all" || this.#scope.closed) link.fail(new KvorumError("unavailable", "Too many connections"));
     return link.handlers;
   }
 
-  #refuse(hello: Hello, link: Link): string | undefined {
-    const stranger = strangerFault(this.#options, hello, link.dialed?.purpose);
-    if (stranger !== undefined) return stranger;
-    const fault = link.dialed === undefined ? callerFault(this.#security, link.peer, hello) : undefined;
-    if (fault === undefined) return this.#guard?.reject({ hello, certificate: link.peer });
-    if (mayAskForCertificate(this.#security, link.peer, hello)) {
-      link.restrict(fault);
+  #validatePeer(hello: Hello, link: Link): string | undefined {
+    const helloError = validatePeerHello(this.#options, hello, link.dialed?.purpose);
+    if (helloError !== undefined) return helloError;
+    const tlsError = link.dialed === undefined ? verifyIncomingPeer(this.#security, link.peer, hello) : undefined;
+    if (tlsError === undefined) return this.#guard?.reject({ hello, certificate: link.peer });
+    if (mayRequestCertificate(this.#security, link.peer, hello)) {
+      link.restrict(tlsError);
       return undefined;
     }
-    this.#insecure(link.remote, fault);
-    return fault;
+    this.#onTlsRejected(link.remote, tlsError);
+    return tlsError;
   }
 
   #opened(link: Link, hello: Hello): void {
-    this.#links.count();
+    this.#links.updateGauges();
     if (link.purpose !== "cluster") {
       this.#dialer.opened(link);
       return;
     }
     const moved = this.#peers.attach(link, hello);
     this.#dialer.opened(link);
-    link.sendBook(this.#peers.book.hearsay());
-    // The others hear at once of a server that is new or has moved, so that any two find each other through a third.
+    link.sendBook(this.#peers.book.listAnnounced());
+    // Relay a new or changed address immediately, so that any two servers can find each other
+    // through a third.
     if (moved)
       for (const other of this.#links.all())
         if (other !== link && other.hello !== undefined && other.purpose === "cluster" && !other.closed) other.sendBook([[hello.id, hello.address]]);

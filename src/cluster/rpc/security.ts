@@ -2,22 +2,30 @@ import type { TlsContext, TlsPeer } from "../../lib/platform/index.ts";
 import type { Backend } from "../../model/index.ts";
 import type { Hello } from "./hello.ts";
 
-/** How this agent speaks to others: plainly or by TLS, and who has to show a certificate. Consul configuration docs, `verify_incoming` and its neighbours. */
+/**
+ * The TLS settings for RPC connections. They follow Consul's `verify_incoming` and related options.
+ */
 export interface RpcSecurity {
-  /** Certificates and authorities; `undefined`: none are configured, and nobody can speak TLS with this agent. */
+  /** The certificates and CAs, or `undefined` if none are configured and TLS is unavailable. */
   readonly context: TlsContext | undefined;
-  /** Whoever calls must speak TLS and show a certificate that is believed. */
+  /** Whether incoming connections must use TLS with a trusted certificate. */
   readonly verifyIncoming: boolean;
-  /** Others are called by TLS alone, and must show a certificate that is believed. */
+  /** Whether outgoing connections use TLS and require a trusted certificate. */
   readonly verifyOutgoing: boolean;
-  /** Servers must show a certificate for `server.DATACENTER.DOMAIN`, so that no client can pass for one. */
+  /**
+   * Whether servers must present a certificate for `server.DATACENTER.DOMAIN`, so that a client
+   * cannot impersonate one.
+   */
   readonly verifyServerHostname: boolean;
   readonly domain: string;
-  /** Clients without a certificate may come in to ask for one, and for nothing else. `auto_encrypt.allow_tls`, `auto_config.authorization` */
+  /**
+   * Whether clients without a certificate may connect solely to request one
+   * (`auto_encrypt.allow_tls`, `auto_config.authorization`).
+   */
   readonly givesCertificates: boolean;
 }
 
-export const PLAIN: RpcSecurity = {
+export const PLAINTEXT_SECURITY: RpcSecurity = {
   context: undefined,
   verifyIncoming: false,
   verifyOutgoing: false,
@@ -26,34 +34,37 @@ export const PLAIN: RpcSecurity = {
   givesCertificates: false,
 };
 
-/** The name that the certificates of a datacenter's servers are for. */
+/** Returns the DNS name in the certificates of a datacenter's servers. */
 export function serverName({ domain }: RpcSecurity, datacenter: string): string {
   return `server.${datacenter}.${domain.replace(/\.$/, "")}`;
 }
 
-/** Why a server that was called is not spoken to; `undefined`: it is. */
-export function serverFault(security: RpcSecurity, peer: TlsPeer, datacenter: string): string | undefined {
-  if (peer.fault !== undefined) return faultOf(peer, peer.fault);
+/** Verifies a server's certificate. Returns the reason to reject it, or `undefined`. */
+export function verifyServerPeer(security: RpcSecurity, peer: TlsPeer, datacenter: string): string | undefined {
+  if (peer.fault !== undefined) return formatRejection(peer, peer.fault);
   const name = serverName(security, datacenter);
-  return security.verifyServerHostname && !peer.isFor(name) ? faultOf(peer, `it is not for ${name}`) : undefined;
+  return security.verifyServerHostname && !peer.isFor(name) ? formatRejection(peer, `it is not for ${name}`) : undefined;
 }
 
 export const TLS_REQUIRED = "TLS is required here (verify_incoming)";
 
-/** Why whoever calls is turned away; `undefined`: welcome. `peer` is `undefined` when it speaks plainly. */
-export function callerFault(security: RpcSecurity, peer: TlsPeer | undefined, { purpose, datacenter }: Hello): string | undefined {
+/**
+ * Verifies an incoming connection. Returns the reason to reject it, or `undefined`. `peer` is
+ * `undefined` for plaintext.
+ */
+export function verifyIncomingPeer(security: RpcSecurity, peer: TlsPeer | undefined, { purpose, datacenter }: Hello): string | undefined {
   if (!security.verifyIncoming) return undefined;
   if (peer === undefined) return TLS_REQUIRED;
-  // A client that calls itself a server would be sent everything that is stored.
-  return purpose === "client" && peer.fault === undefined ? undefined : serverFault(security, peer, datacenter);
+  // Verify the server name too, since a client posing as a server would receive all stored data.
+  return purpose === "client" && peer.fault === undefined ? undefined : verifyServerPeer(security, peer, datacenter);
 }
 
-function faultOf({ name }: TlsPeer, why: string): string {
-  return name === "" ? `No certificate was shown` : `Certificate "${name}" refused: ${why}`;
+function formatRejection({ name }: TlsPeer, reason: string): string {
+  return name === "" ? `No certificate was shown` : `Certificate "${name}" refused: ${reason}`;
 }
 
-/** Whether a caller that is turned away may stay to ask for a certificate. */
-export function mayAskForCertificate({ givesCertificates }: RpcSecurity, peer: TlsPeer | undefined, { purpose }: Hello): boolean {
+/** Reports whether a peer that failed verification may stay connected to request a certificate. */
+export function mayRequestCertificate({ givesCertificates }: RpcSecurity, peer: TlsPeer | undefined, { purpose }: Hello): boolean {
   return givesCertificates && purpose === "client" && peer?.name === "";
 }
 

@@ -7,7 +7,7 @@ import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import type { Backend, Streams } from "../../model/index.ts";
 import { encodeData, FRAME } from "./frames.ts";
 import * as limits from "./limits.ts";
-import type { RpcMeters } from "./meters.ts";
+import type { RpcMetrics } from "./metrics.ts";
 import type { Outbox } from "./outbox.ts";
 import { encodeError } from "./remote-error.ts";
 import { ReplyWriter } from "./replies.ts";
@@ -15,32 +15,32 @@ import { decodeRequest, decodeStreamRequest, isMethod } from "./requests.ts";
 import { SIGN_CERTIFICATE } from "./signing.ts";
 import { InStream, OutStream } from "./stream.ts";
 
-export interface ServingOptions {
+export interface IncomingCallsOptions {
   readonly outbox: Outbox;
-  readonly meters: RpcMeters;
+  readonly meters: RpcMetrics;
   readonly logger: Logger;
-  /** Address of the other end, for the log. */
+  /** The peer's address, for logging. */
   readonly remote: string;
-  /** Whoever answers; `undefined` while this server starts. */
+  /** Returns the backend that handles calls, or `undefined` while the server is starting. */
   readonly handler: () => Backend | undefined;
-  /** Why the other end may ask for a certificate and nothing else; `undefined`: it may ask for anything. */
+  /** Returns why the peer may only request a certificate, or `undefined` if it is unrestricted. */
   readonly restriction: () => string | undefined;
   readonly sign: (request: unknown) => Promise<unknown>;
   /** Closes the connection. */
   readonly fail: (error: KvorumError) => void;
 }
 
-/** The calls and streams that the other end of a connection began, and this one answers. */
-export class Serving {
-  readonly #with: ServingOptions;
+/** Handles the incoming calls and streams of one connection. */
+export class IncomingCalls {
+  readonly #options: IncomingCallsOptions;
   readonly #cancels = new Map<number, () => void>();
   readonly #uploads = new Map<number, InStream>();
   readonly #downloads = new Map<number, OutStream>();
   readonly #replies = new ReplyWriter();
   #closed = false;
 
-  constructor(options: ServingOptions) {
-    this.#with = options;
+  constructor(options: IncomingCallsOptions) {
+    this.#options = options;
   }
 
   call(id: number, method: unknown, request: unknown): void {
@@ -58,24 +58,24 @@ export class Serving {
     try {
       decoded = decodeRequest(method, request);
     } catch (error) {
-      this.#with.meters.requestError.add(1);
+      this.#options.meters.requestError.add(1);
       this.#fail(id, error);
       return;
     }
-    this.#cancels.set(id, nothing);
+    this.#cancels.set(id, noop);
     const onCancel = (cancel: () => void): void => {
       if (this.#cancels.has(id)) this.#cancels.set(id, cancel);
     };
     asPromise(() => handler.call(method, decoded, onCancel)).then(
-      (value) => this.#answer(id, value),
+      (value) => this.#respond(id, value),
       (error: unknown) => this.#fail(id, error),
     );
   }
 
   #sign(id: number, request: unknown): void {
-    this.#cancels.set(id, nothing);
-    this.#with.sign(request).then(
-      (value) => this.#answer(id, value),
+    this.#cancels.set(id, noop);
+    this.#options.sign(request).then(
+      (value) => this.#respond(id, value),
       (error: unknown) => this.#fail(id, error),
     );
   }
@@ -87,11 +87,11 @@ export class Serving {
     try {
       decoded = decodeStreamRequest(name, request);
     } catch (error) {
-      this.#with.meters.requestError.add(1);
+      this.#options.meters.requestError.add(1);
       this.#fail(id, error);
       return;
     }
-    this.#cancels.set(id, nothing);
+    this.#cancels.set(id, noop);
     switch (decoded.name) {
       case "Snapshot.Save":
         return this.#send(id, handler.saveSnapshot(decoded.request));
@@ -107,7 +107,7 @@ export class Serving {
     this.#cancels.delete(id);
     const gone = new KvorumError("unavailable", "Stream abandoned by the other server");
     this.#uploads.get(id)?.end(gone);
-    this.#downloads.get(id)?.break(gone);
+    this.#downloads.get(id)?.abort(gone);
     cancel?.();
   }
 
@@ -123,51 +123,51 @@ export class Serving {
     this.#downloads.get(id)?.granted(bytes);
   }
 
-  /** The connection broke: whoever waits for these clients is told. */
-  close(why: KvorumError): void {
+  /** Cancels all running calls and streams after the connection has closed. */
+  close(reason: KvorumError): void {
     this.#closed = true;
-    for (const out of this.#downloads.values()) out.break(why);
-    for (const body of this.#uploads.values()) body.end(why);
+    for (const out of this.#downloads.values()) out.abort(reason);
+    for (const body of this.#uploads.values()) body.end(reason);
     for (const cancel of this.#cancels.values()) cancel();
     this.#cancels.clear();
   }
 
   #admit(id: number): Backend | undefined {
-    this.#with.meters.request.add(1);
-    const handler = this.#with.handler();
-    const restriction = this.#with.restriction();
+    this.#options.meters.request.add(1);
+    const handler = this.#options.handler();
+    const restriction = this.#options.restriction();
     if (restriction !== undefined) this.#fail(id, new KvorumError("unavailable", restriction));
     else if (handler === undefined) this.#fail(id, new KvorumError("no-leader", "Server is starting"));
-    else if (this.#cancels.size >= limits.maxCallsInFlight) this.#fail(id, new KvorumError("unavailable", "Too many calls in flight"));
+    else if (this.#cancels.size >= limits.MAX_CALLS_IN_FLIGHT) this.#fail(id, new KvorumError("unavailable", "Too many calls in flight"));
     else return handler;
     return undefined;
   }
 
-  #answer(id: number, value: unknown): void {
+  #respond(id: number, value: unknown): void {
     if (!this.#cancels.delete(id) || this.#closed) return;
-    const { outbox, fail, remote } = this.#with;
+    const { outbox, fail, remote } = this.#options;
     try {
       outbox.bulk(FRAME.reply, this.#replies.write(id, value));
     } catch (error) {
       this.#fail(id, error);
       return;
     }
-    if (outbox.bulkBytes > limits.maxQueuedReplyBytes) fail(new KvorumError("unavailable", `${remote} does not read its answers`));
+    if (outbox.bulkBytes > limits.MAX_QUEUED_REPLY_BYTES) fail(new KvorumError("unavailable", `${remote} is not reading its responses`));
   }
 
   #fail(id: number, error: unknown): void {
     this.#cancels.delete(id);
     if (this.#closed) return;
-    this.#noteFault(error);
-    this.#with.outbox.bulk(FRAME.fail, encodeMsgpack([id, ...encodeError(error)]));
+    this.#logUnexpectedError(error);
+    this.#options.outbox.bulk(FRAME.fail, encodeMsgpack([id, ...encodeError(error)]));
   }
 
-  #noteFault(error: unknown): void {
+  #logUnexpectedError(error: unknown): void {
     if (error instanceof KvorumError) return;
     passBugs(error);
-    this.#with.meters.requestError.add(1);
-    this.#with.logger.error("Call failed because of a bug in Kvorum", {
-      remote: this.#with.remote,
+    this.#options.meters.requestError.add(1);
+    this.#options.logger.error("Call failed because of a bug in Kvorum", {
+      remote: this.#options.remote,
       error: error instanceof Error ? error.stack : String(error),
     });
   }
@@ -181,19 +181,19 @@ export class Serving {
         this.#cancels.delete(id);
         this.#downloads.delete(id);
       })
-      .catch(nothing);
+      .catch(noop);
   }
 
   async #stream(id: number, out: OutStream, saving: Promise<Streams["Snapshot.Save"]["response"]>): Promise<void> {
     const { meta, chunks } = await saving;
-    const { outbox } = this.#with;
+    const { outbox } = this.#options;
     if (this.#closed) return;
     outbox.bulk(FRAME.reply, encodeMsgpack([id, meta]));
     let end: readonly unknown[] = [id];
     try {
-      await out.pump(chunks, (piece) => outbox.bulkFrame(encodeData(FRAME.dataDown, id, piece)));
+      await out.pump(chunks, (chunk) => outbox.bulkFrame(encodeData(FRAME.dataDown, id, chunk)));
     } catch (error) {
-      this.#noteFault(error);
+      this.#logUnexpectedError(error);
       end = [id, ...encodeError(error)];
     }
     if (!this.#closed) outbox.bulk(FRAME.endDown, encodeMsgpack(end));
@@ -202,23 +202,23 @@ export class Serving {
   #receive(id: number, handler: Backend, request: Omit<Streams["Snapshot.Restore"]["request"], "body">): void {
     const body = new InStream({
       grant: (bytes) => {
-        if (!this.#closed) this.#with.outbox.urgent(FRAME.creditUp, encodeMsgpack([id, bytes]));
+        if (!this.#closed) this.#options.outbox.urgent(FRAME.creditUp, encodeMsgpack([id, bytes]));
       },
-      // The answer to the call tells the sender that its stream is wanted no more.
-      abandon: nothing,
+      // The call's response already tells the sender to stop.
+      abandon: noop,
     });
     this.#uploads.set(id, body);
     handler
       .restoreSnapshot({ ...STABLE_SHAPE, ...request, body })
       .then(
-        () => this.#answer(id, undefined),
+        () => this.#respond(id, undefined),
         (error: unknown) => this.#fail(id, error),
       )
       .finally(() => this.#uploads.delete(id))
-      .catch(nothing);
+      .catch(noop);
   }
 }
 
-function nothing(): void {
-  // Calls that nobody can stop, and failures that were told already.
+function noop(): void {
+  // Used for calls that cannot be cancelled and for errors that were already reported.
 }

@@ -1,45 +1,54 @@
 import type { TlsPeer } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 
-/** The one method that is no part of `METHODS`: it is about the connection's own end, so nobody can forward it. */
+/**
+ * The only method that is not in `METHODS`. It depends on the connection's TLS identity, so it
+ * cannot be forwarded.
+ */
 export const SIGN_CERTIFICATE = "Certificate.Sign";
-export const signTimeoutMs = 10_000;
+export const SIGN_TIMEOUT_MS = 10_000;
 
-/** Asks a server for a certificate. */
+/** A request for an agent certificate. */
 export interface SigningRequest {
-  /** PKCS #10, as PEM. */
+  /** A PKCS #10 signing request in PEM format. */
   readonly request: string;
   readonly agentId: string;
-  /** Of an agent that has nothing of the cluster yet: a signed token by which it gets its settings too. `auto_config` */
+  /**
+   * The `auto_config` intro token of an agent that has not joined yet, with which it also receives
+   * its settings.
+   */
   readonly introduction?: { readonly node: string; readonly token: string } | undefined;
 }
 
-/** Everything as PEM. */
+/** A signed certificate and the CAs to trust, in PEM format. */
 export interface SignedCertificate {
   readonly certificate: string;
-  /** Whom to believe from now on. */
+  /** The CA certificates that the agent should trust. */
   readonly authorities: readonly string[];
-  /** For an introduction: what the agent is to be configured with. */
+  /** The agent's settings, for an `auto_config` request. */
   readonly settings?: Readonly<Record<string, unknown>>;
 }
 
-/** Signs requests, or rejects. `caller`: whom the certificate of the connection names; `undefined` without TLS. */
+/**
+ * Signs a request or rejects it. `caller` is the connection's TLS identity, or `undefined` without
+ * TLS.
+ */
 export type CertificateSigner = (request: SigningRequest, caller: TlsPeer | undefined) => Promise<SignedCertificate>;
 
-/** Throws `bad-request`. */
+/** Validates a signing request. Throws `bad-request` if it is malformed. */
 export function decodeSigningRequest(value: unknown): SigningRequest {
-  const { request, agentId, introduction } = objectOf(value);
-  if (typeof request !== "string" || typeof agentId !== "string") throw unreadable();
+  const { request, agentId, introduction } = asObject(value);
+  if (typeof request !== "string" || typeof agentId !== "string") throw malformedRequestError();
   if (introduction === undefined || introduction === null) return { request, agentId };
-  const { node, token } = objectOf(introduction);
-  if (typeof node !== "string" || typeof token !== "string") throw unreadable();
+  const { node, token } = asObject(introduction);
+  if (typeof node !== "string" || typeof token !== "string") throw malformedRequestError();
   return { request, agentId, introduction: { node, token } };
 }
 
-function objectOf(value: unknown): Readonly<Record<string, unknown>> {
+function asObject(value: unknown): Readonly<Record<string, unknown>> {
   return (typeof value === "object" && value !== null ? value : {}) as Readonly<Record<string, unknown>>;
 }
 
-function unreadable(): KvorumError {
+function malformedRequestError(): KvorumError {
   return new KvorumError("bad-request", "Cannot read certificate request");
 }

@@ -1,15 +1,18 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { maxFrameBytes, streamWindowBytes } from "./limits.ts";
+import { MAX_FRAME_BYTES, STREAM_WINDOW_BYTES } from "./limits.ts";
 
-const pieceBytes = maxFrameBytes - 64;
+const CHUNK_BYTES = MAX_FRAME_BYTES - 64;
 
-/** The reading end of a stream of bytes: asks for more only as its reader takes what came. */
+/**
+ * The receiving end of a flow-controlled byte stream. Grants more credit only as the reader
+ * consumes data.
+ */
 export class InStream implements AsyncIterable<Uint8Array> {
   readonly #grant: (bytes: number) => void;
   readonly #abandon: () => void;
   readonly #chunks: Uint8Array[] = [];
   #waitingBytes = 0;
-  #taken = 0;
+  #consumedBytes = 0;
   #ended = false;
   #error: Error | undefined;
   #wake: (() => void) | undefined;
@@ -19,11 +22,11 @@ export class InStream implements AsyncIterable<Uint8Array> {
     this.#abandon = options.abandon;
   }
 
-  /** Throws `too-large` when the sender did not keep to the window. */
+  /** Buffers a chunk. Throws `too-large` if the sender exceeded the window. */
   push(bytes: Uint8Array): void {
     if (this.#ended) return;
     this.#waitingBytes += bytes.byteLength;
-    if (this.#waitingBytes > streamWindowBytes + maxFrameBytes) throw new KvorumError("too-large", "Cannot take stream: the sender overran the window");
+    if (this.#waitingBytes > STREAM_WINDOW_BYTES + MAX_FRAME_BYTES) throw new KvorumError("too-large", "Cannot take stream: the sender overran the window");
     this.#chunks.push(bytes);
     this.#wake?.();
   }
@@ -48,7 +51,7 @@ export class InStream implements AsyncIterable<Uint8Array> {
           continue;
         }
         yield next;
-        this.#took(next.byteLength);
+        this.#onConsumed(next.byteLength);
       }
     } finally {
       if (!this.#ended) {
@@ -58,19 +61,21 @@ export class InStream implements AsyncIterable<Uint8Array> {
     }
   }
 
-  #took(bytes: number): void {
+  #onConsumed(bytes: number): void {
     this.#waitingBytes -= bytes;
-    this.#taken += bytes;
-    if (this.#taken < streamWindowBytes / 4) return;
-    this.#grant(this.#taken);
-    this.#taken = 0;
+    this.#consumedBytes += bytes;
+    if (this.#consumedBytes < STREAM_WINDOW_BYTES / 4) return;
+    this.#grant(this.#consumedBytes);
+    this.#consumedBytes = 0;
   }
 }
 
-/** The writing end: never more on its way than the reader asked for. */
+/**
+ * The sending end of a flow-controlled byte stream. Never exceeds the credit granted by the reader.
+ */
 export class OutStream {
-  #window = streamWindowBytes;
-  #broken: Error | undefined;
+  #window = STREAM_WINDOW_BYTES;
+  #abortError: Error | undefined;
   #wake: (() => void) | undefined;
 
   granted(bytes: number): void {
@@ -78,18 +83,22 @@ export class OutStream {
     this.#wake?.();
   }
 
-  /** The reader went away, or the connection broke: `pump` ends with this error. */
-  break(error: Error): void {
-    this.#broken = error;
+  /**
+   * Aborts the stream after the reader or the connection is gone. `pump` rejects with this error.
+   */
+  abort(error: Error): void {
+    this.#abortError = error;
     this.#wake?.();
   }
 
-  /** Sends all chunks through `send`. Rejects with the source's error, or with that of `break`. */
+  /**
+   * Sends all chunks through `send`. Rejects with the source's error or the one passed to `abort`.
+   */
   async pump(chunks: AsyncIterable<Uint8Array>, send: (piece: Uint8Array) => void): Promise<void> {
     for await (const chunk of chunks) {
       for (let at = 0; at < chunk.byteLength; ) {
-        const piece = chunk.subarray(at, at + pieceBytes);
-        await this.#room(piece.byteLength);
+        const piece = chunk.subarray(at, at + CHUNK_BYTES);
+        await this.#waitForCredit(piece.byteLength);
         this.#window -= piece.byteLength;
         send(piece);
         at += piece.byteLength;
@@ -97,12 +106,12 @@ export class OutStream {
     }
   }
 
-  async #room(bytes: number): Promise<void> {
-    while (this.#broken === undefined && this.#window < bytes) {
+  async #waitForCredit(bytes: number): Promise<void> {
+    while (this.#abortError === undefined && this.#window < bytes) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
     }
-    if (this.#broken !== undefined) throw this.#broken;
+    if (this.#abortError !== undefined) throw this.#abortError;
   }
 }

@@ -1,4 +1,4 @@
-/** Holds changes back. Disposing it without a commit discards them. */
+/** A hold on changes. Disposing it without a commit discards them. */
 export interface ChangeHold extends Disposable {
   /** Applies the changes in order. Rejects with the first failure. */
   commit(): Promise<void>;

@@ -51,7 +51,7 @@ export class FormatFile {
     return { ...INITIAL_FORMAT, encrypted: version === ENCRYPTED_FORMAT };
   }
 
-  /** Writes the file durably, creating it if necessary. The log version never falls. */
+  /** Writes the file durably, creating it if necessary. The log version never decreases. */
   update(change: Partial<Format> = {}): Promise<void> {
     const done = this.#lastUpdate.then(async () => {
       const stored = await this.read();

@@ -1,10 +1,13 @@
-/** Sorts behind every entry, so that each table of LevelDB spans its own entries only, and old tables need no rewriting with new ones. */
+/**
+ * The key of the head record. It sorts after all entries, so that each LevelDB table spans only its
+ * own entries and old tables are not compacted with new ones.
+ */
 export const HEAD_KEY = Buffer.from([0xff]);
 
-/** What an encrypted head is bound to. */
-export const HEAD_PLACE = "log head";
+/** The authenticated location of the encrypted head record. */
+export const HEAD_LOCATION = "log head";
 
-/** The index as eight bytes, most significant first: LevelDB sorts by bytes. */
+/** Encodes an index as eight big-endian bytes, because LevelDB sorts keys bytewise. */
 export function entryKey(index: number): Buffer {
   const key = Buffer.allocUnsafe(8);
   key.writeUInt16BE(0, 0);
@@ -12,7 +15,7 @@ export function entryKey(index: number): Buffer {
   return key;
 }
 
-/** `undefined` when the key is none of an entry. */
-export function indexOfKey(key: Buffer): number | undefined {
+/** Returns the index in an entry key, or `undefined` if it is not an entry key. */
+export function parseEntryKey(key: Buffer): number | undefined {
   return key.length === 8 && key.readUInt16BE(0) === 0 ? key.readUIntBE(2, 6) : undefined;
 }

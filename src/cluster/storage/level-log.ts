@@ -3,16 +3,16 @@ import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import { asIndex, asTerm, type Index } from "../../lib/util/ids.ts";
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import type { Entry, LogWrite, RaftLog, SnapshotMeta, StoredRaft } from "../raft/index.ts";
-import { entryKey, HEAD_KEY, HEAD_PLACE } from "./keys.ts";
+import { entryKey, HEAD_KEY, HEAD_LOCATION } from "./keys.ts";
 import { COMPACT_SLICE_SEGMENTS, ENCRYPT_SLICE_BYTES, RECLAIM_BYTES } from "./limits.ts";
 import { loadLog } from "./load-log.ts";
 import type { LevelLogOptions, LogDatabase } from "./log-options.ts";
 import { encodeHead, type Head } from "./record.ts";
-import { encodeSegments, lastOf, placeOf, type Segment } from "./segments.ts";
+import { encodeSegments, getSegmentLastIndex, getSegmentLocation, type Segment } from "./segments.ts";
 
 type Operation = { readonly type: "put"; readonly key: Buffer; readonly value: Buffer } | { readonly type: "del"; readonly key: Buffer };
 
-const NOTHING: Head = {
+const EMPTY_HEAD: Head = {
   sequence: 0,
   hardState: { term: asTerm(0), votedFor: undefined },
   lastIndex: asIndex(0),
@@ -21,14 +21,14 @@ const NOTHING: Head = {
 };
 
 /**
- * Raft's log in LevelDB. Every batch carries the head record and is synced; one batch is under way at a time, so whatever
- * a crash tears was the newest batch and not acknowledged. After a failed write nothing is known of the disk any more:
- * this log then refuses everything until it is opened anew.
+ * The Raft log, stored in LevelDB. Every batch includes the head record and is synced. Only one
+ * batch is in flight at a time, so a crash can tear only the newest, unacknowledged one. After a
+ * failed write the disk state is unknown, and the log rejects all operations until it is reopened.
  */
 export class LevelLog implements RaftLog {
   readonly #options: LevelLogOptions;
-  #head = NOTHING;
-  /** Where the entries up to `#head.lastIndex` are, without a gap. */
+  #head = EMPTY_HEAD;
+  /** The segments that hold the entries up to `#head.lastIndex`, without gaps. */
   #segments: Segment[] = [];
   #state: "opened" | "loaded" | "failed" | "closed" = "opened";
   #queue: Promise<unknown> = Promise.resolve();
@@ -43,10 +43,10 @@ export class LevelLog implements RaftLog {
     assert(this.#state !== "closed", "a closed log is not loaded");
     await this.#queue;
     const content = await loadLog(this.#options);
-    this.#head = content.head ?? NOTHING;
+    this.#head = content.head ?? EMPTY_HEAD;
     this.#segments = content.segments;
     this.#state = "loaded";
-    const snapshot = await this.#fit(content.entries);
+    const snapshot = await this.#reconcileWithSnapshot(content.entries);
     return { hardState: this.#head.hardState, snapshot, entries: this.#segments.length === 0 ? [] : content.entries };
   }
 
@@ -55,13 +55,17 @@ export class LevelLog implements RaftLog {
   }
 
   async compact(upTo: Index): Promise<void> {
-    for (let done = false; !done; ) done = await this.#exclusive(() => this.#forgetSlice(upTo));
+    for (let done = false; !done; ) done = await this.#exclusive(() => this.#deleteOldestSegments(upTo));
     this.#reclaim();
   }
 
-  /** Writes every segment anew that has another key than new ones get, and has LevelDB give up the old ones. */
-  async encryptAnew(signal: AbortSignal): Promise<void> {
-    // A table keeps all values of a key that were written to it together. So the old ones get tables of their own first; merged with newer tables they are gone.
+  /**
+   * Re-encrypts every segment that does not use the current key, and compacts LevelDB to drop the
+   * old values.
+   */
+  async reencrypt(signal: AbortSignal): Promise<void> {
+    // A table keeps all versions of a key that were flushed to it together. Flush the old versions
+    // to their own tables first, so that compaction with newer tables drops them.
     await this.#rewriteTables();
     for (let done = false; !done && !signal.aborted; ) done = await this.#exclusive(() => this.#encryptSlice());
     if (!signal.aborted) await this.#rewriteTables();
@@ -70,14 +74,17 @@ export class LevelLog implements RaftLog {
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#state === "closed") return;
     this.#state = "closed";
-    await this.#queue.catch(() => {}); // whoever waited for it was told
+    await this.#queue.catch(() => {}); // the operation's caller received the error
     await this.#reclaiming;
     await this.#options.mark.close();
     await this.#options.database.close();
   }
 
-  /** Chooses the snapshot, and drops a log that does not lead up to it (it was installed, and the crash came before the log was cut). */
-  async #fit(entries: readonly Entry[]): Promise<SnapshotMeta | undefined> {
+  /**
+   * Selects the snapshot and discards a log that does not lead up to it. That happens after a crash
+   * between installing a snapshot and compacting the log.
+   */
+  async #reconcileWithSnapshot(entries: readonly Entry[]): Promise<SnapshotMeta | undefined> {
     const snapshot = this.#options.snapshots[0];
     if (this.#head.compactedTo > (snapshot?.index ?? 0)) {
       const found = snapshot === undefined ? "none is there" : `the newest whole one ends at ${snapshot.index}`;
@@ -98,7 +105,7 @@ export class LevelLog implements RaftLog {
   async #append(batch: LogWrite): Promise<void> {
     const operations: Operation[] = [];
     const from = Math.min(batch.truncateFrom ?? Number.POSITIVE_INFINITY, batch.entries[0]?.index ?? Number.POSITIVE_INFINITY, this.#head.lastIndex + 1);
-    assert(from > this.#head.compactedTo, "what was compacted is committed and never truncated");
+    assert(from > this.#head.compactedTo, "compacted entries are committed and never truncated");
     assert((batch.entries[0]?.index ?? from) === from, "entries are stored without a gap");
     const kept = from > this.#head.lastIndex ? this.#segments : this.#segments.filter(({ first }) => first < from);
     for (const { first } of this.#segments.slice(kept.length)) operations.push({ type: "del", key: entryKey(first) });
@@ -112,18 +119,21 @@ export class LevelLog implements RaftLog {
     }
     const lastIndex = asIndex(from - 1 + batch.entries.length);
     await this.#commit(operations, { ...STABLE_SHAPE, ...this.#head, hardState: batch.hardState ?? this.#head.hardState, lastIndex, lastCrc });
-    if (newest !== undefined && lastOf(newest) >= from) newest.crcs.length = from - newest.first;
+    if (newest !== undefined && getSegmentLastIndex(newest) >= from) newest.crcs.length = from - newest.first;
     if (kept !== this.#segments) this.#segments = kept;
     for (const segment of added) this.#segments.push(segment);
   }
 
-  /** Forgets the oldest segments, so many as one batch may delete. True when all that lie wholly up to `upTo` are gone. */
-  async #forgetSlice(upTo: Index): Promise<boolean> {
+  /**
+   * Deletes one batch of the oldest segments. Returns true once all segments that end at or before
+   * `upTo` are deleted.
+   */
+  async #deleteOldestSegments(upTo: Index): Promise<boolean> {
     let count = 0;
     while (count < COMPACT_SLICE_SEGMENTS && this.#endsBy(count, upTo)) count++;
     const done = !this.#endsBy(count, upTo);
     const newest = this.#segments[count - 1];
-    const compactedTo = done || newest === undefined ? upTo : asIndex(lastOf(newest));
+    const compactedTo = done || newest === undefined ? upTo : asIndex(getSegmentLastIndex(newest));
     if (compactedTo <= this.#head.compactedTo && count === 0) return true;
     const operations: Operation[] = [];
     for (const { first } of this.#segments.slice(0, count)) operations.push({ type: "del", key: entryKey(first) });
@@ -137,7 +147,10 @@ export class LevelLog implements RaftLog {
     return done;
   }
 
-  /** True when all segments have the current key. The head gets it with each batch. */
+  /**
+   * Re-encrypts one batch of segments. Returns true once all use the current key. The head is
+   * re-encrypted with every batch.
+   */
   async #encryptSlice(): Promise<boolean> {
     const { database, cipher } = this.#options;
     const others = this.#segments.filter(({ keyNumber }) => keyNumber !== cipher.current);
@@ -151,9 +164,9 @@ export class LevelLog implements RaftLog {
     const stored = await database.getMany(slice.map(({ first }) => entryKey(first)));
     const { current } = cipher;
     const operations = slice.map(({ first }, at): Operation => {
-      const plain = cipher.open(placeOf(first), stored[at] ?? Buffer.alloc(0));
-      if (plain === undefined || plain.length === 0) throw new KvorumError("corrupt", `Cannot encrypt entry ${first} anew: it cannot be read`);
-      return { type: "put", key: entryKey(first), value: cipher.seal(placeOf(first), plain) };
+      const plain = cipher.open(getSegmentLocation(first), stored[at] ?? Buffer.alloc(0));
+      if (plain === undefined || plain.length === 0) throw new KvorumError("corrupt", `Failed to re-encrypt entry ${first}: it cannot be read`);
+      return { type: "put", key: entryKey(first), value: cipher.seal(getSegmentLocation(first), plain) };
     });
     await this.#commit(operations, this.#head);
     for (const segment of slice) segment.keyNumber = current;
@@ -169,12 +182,12 @@ export class LevelLog implements RaftLog {
 
   #endsBy(at: number, index: Index): boolean {
     const segment = this.#segments[at];
-    return segment !== undefined && lastOf(segment) <= index;
+    return segment !== undefined && getSegmentLastIndex(segment) <= index;
   }
 
   async #commit(operations: Operation[], next: Omit<Head, "sequence">): Promise<void> {
     const head: Head = { ...STABLE_SHAPE, ...next, sequence: this.#head.sequence + 1 };
-    operations.push({ type: "put", key: HEAD_KEY, value: this.#options.cipher.seal(HEAD_PLACE, encodeHead(head)) });
+    operations.push({ type: "put", key: HEAD_KEY, value: this.#options.cipher.seal(HEAD_LOCATION, encodeHead(head)) });
     try {
       await writeBatch(this.#options.database, operations);
     } catch (error) {
@@ -185,30 +198,32 @@ export class LevelLog implements RaftLog {
     this.#options.mark.advance(head.sequence);
   }
 
-  /** One thing at a time, in the order asked for. */
+  /** Runs operations one at a time, in FIFO order. */
   #exclusive<T>(work: () => Promise<T>): Promise<T> {
     const run = async (): Promise<T> => {
       assert(this.#state !== "opened", "a log is loaded before it is written");
-      if (this.#state === "failed")
-        throw new KvorumError("disk", `Cannot write the raft log in "${this.#options.folder}": an earlier write failed, open it anew`);
+      if (this.#state === "failed") throw new KvorumError("disk", `Cannot write the raft log in "${this.#options.folder}": an earlier write failed, reopen it`);
       if (this.#state === "closed") throw new KvorumError("unavailable", "Cannot write the raft log: it is closed");
       return await work();
     };
     const result = this.#queue.then(run, run);
-    this.#queue = result.catch(() => {}); // the caller of this work hears of its failure
+    this.#queue = result.catch(() => {}); // the caller receives the error
     return result;
   }
 
-  /** Has LevelDB rewrite the tables of forgotten entries, behind everyone's back, when there is something to gain. */
+  /**
+   * Compacts LevelDB's range of deleted entries in the background, if enough space can be
+   * reclaimed.
+   */
   #reclaim(upTo = entryKey(this.#head.compactedTo)): void {
     if (this.#reclaiming !== undefined || this.#state !== "loaded") return;
-    const worthIt = this.#reclaimable >= RECLAIM_BYTES;
-    if (worthIt) this.#reclaimable = 0;
-    this.#reclaiming = (worthIt ? compactRange(this.#options.database, entryKey(0), upTo) : Promise.resolve())
+    const shouldCompact = this.#reclaimable >= RECLAIM_BYTES;
+    if (shouldCompact) this.#reclaimable = 0;
+    this.#reclaiming = (shouldCompact ? compactRange(this.#options.database, entryKey(0), upTo) : Promise.resolve())
       .then(() => this.#options.onSpaceChanged())
       .catch((error: unknown) => {
         passBugs(error);
-        this.#options.logger.warn("Cannot free disk space", { folder: this.#options.folder, error: messageOf(error) });
+        this.#options.logger.warn("Failed to reclaim disk space", { folder: this.#options.folder, error: messageOf(error) });
       })
       .finally(() => {
         this.#reclaiming = undefined;
@@ -216,13 +231,16 @@ export class LevelLog implements RaftLog {
   }
 }
 
-/** Writes and syncs. `batch` would first copy and encode each operation, though all are bytes already: a tenth of a follower's work for a single write. */
+/**
+ * Writes and syncs a batch. Bypasses `batch`, whose copying and encoding of already binary
+ * operations costs a tenth of a follower's work for a single write.
+ */
 function writeBatch(database: LogDatabase, operations: readonly Operation[]): Promise<void> {
   const store = database as LogDatabase & { _batch(operations: readonly Operation[], options: { readonly sync: boolean }): Promise<void> };
   return store._batch(operations, { sync: true });
 }
 
-/** LevelDB's own `compactRange`, which the types of `level` leave out since browsers have none. */
+/** Calls LevelDB's `compactRange`, which the `level` types omit because browsers lack it. */
 async function compactRange(database: LogDatabase, start: Buffer, end: Buffer): Promise<void> {
   const compactable = database as LogDatabase & { compactRange(start: Buffer, end: Buffer): Promise<void> };
   await compactable.compactRange(start, end);

@@ -1,61 +1,63 @@
 import { messageOf } from "../../lib/util/errors.ts";
 import { asIndex } from "../../lib/util/ids.ts";
 import type { Entry } from "../raft/index.ts";
-import { keyNumberOf } from "./encryption/data-keys.ts";
-import { entryKey, HEAD_KEY, HEAD_PLACE, indexOfKey } from "./keys.ts";
+import { readKeyNumber } from "./encryption/data-keys.ts";
+import { entryKey, HEAD_KEY, HEAD_LOCATION, parseEntryKey } from "./keys.ts";
 import { LOAD_BATCH_BYTES, LOAD_BATCH_SEGMENTS } from "./limits.ts";
 import type { LevelLogOptions, RecordCipher } from "./log-options.ts";
 import { decodeHead, decodeSegment, type EntryRecord, type Head } from "./record.ts";
-import { placeOf, type Segment } from "./segments.ts";
+import { getSegmentLocation, type Segment } from "./segments.ts";
 
 export interface LogContent {
-  /** `undefined` when nothing was ever written. */
+  /** `undefined` if the log has never been written. */
   readonly head: Head | undefined;
   readonly entries: readonly Entry[];
-  /** Where `entries` are stored. */
+  /** The segments that hold `entries`. */
   readonly segments: Segment[];
 }
 
 /**
- * Reads the whole log and proves that it is what was written: each record against its checksum, each entry against the one
- * before it, the last one and the count of batches against the head, and the head against the mark beside the log.
+ * Reads and verifies the whole log: each record against its checksum, each entry against its
+ * predecessor, the last entry and the batch count against the head, and the head against the synced
+ * mark.
  */
 export async function loadLog(options: LevelLogOptions): Promise<LogContent> {
   try {
     const head = await readHead(options);
-    const chain = new Chain(head, options.cipher);
-    await eachSegment(options, (first, bytes) => chain.add(first, bytes));
+    const chain = new SegmentChain(head, options.cipher);
+    await forEachSegment(options, (first, bytes) => chain.add(first, bytes));
     chain.end();
-    await dropOld(options, chain.old);
+    await deleteStaleSegments(options, chain.old);
     return { head, entries: chain.entries, segments: chain.segments };
   } catch (error) {
-    throw error instanceof Fault || isCorruption(error) ? await options.blame(messageOf(error), error) : error;
+    throw error instanceof LogIntegrityError || isCorruption(error) ? await options.blame(messageOf(error), error) : error;
   }
 }
 
-/** What is wrong with the log's content; `blame` adds the file. */
-class Fault extends Error {}
+/** An inconsistency in the log's contents. The caller attributes it to a file. */
+class LogIntegrityError extends Error {}
 
 async function readHead({ database, markedSequence, cipher }: LevelLogOptions): Promise<Head | undefined> {
   const marked = markedSequence ?? 0;
   const bytes: Buffer | undefined = await database.get(HEAD_KEY);
   if (bytes === undefined) {
-    if (marked > 0) throw new Fault(`${marked} acknowledged batches are missing`);
+    if (marked > 0) throw new LogIntegrityError(`${marked} acknowledged batches are missing`);
     return undefined;
   }
-  const head = decodeHead(cipher.open(HEAD_PLACE, bytes) ?? bytes); // one of plain text may begin like an encrypted one by chance
-  if (head === undefined) throw new Fault("the head record fails its checksum");
-  if (marked > head.sequence) throw new Fault(`the last ${marked - head.sequence} acknowledged batches are missing`);
+  // a plaintext head may start with the encryption marker by chance
+  const head = decodeHead(cipher.open(HEAD_LOCATION, bytes) ?? bytes);
+  if (head === undefined) throw new LogIntegrityError("the head record fails its checksum");
+  if (marked > head.sequence) throw new LogIntegrityError(`the last ${marked - head.sequence} acknowledged batches are missing`);
   return head;
 }
 
-/** Follows the segments in order. Throws `Fault` where they cannot be what was written. */
-class Chain {
+/** Verifies the segments in order. Throws `LogIntegrityError` on an inconsistency. */
+class SegmentChain {
   readonly #head: Head | undefined;
   readonly #cipher: RecordCipher;
   readonly #last: number;
   readonly #compactedTo: number;
-  /** Segments that were to be forgotten and do not lead up to the entries that count. */
+  /** Compacted segments that are still on disk and are not contiguous with the live entries. */
   readonly old: number[] = [];
   entries: Entry[] = [];
   segments: Segment[] = [];
@@ -70,15 +72,15 @@ class Chain {
   }
 
   add(first: number, stored: Buffer): void {
-    if (first > this.#last) throw new Fault(`entry ${first} is behind the end at ${this.#last}`);
+    if (first > this.#last) throw new LogIntegrityError(`entry ${first} is behind the end at ${this.#last}`);
     this.#truncate(first);
-    const segment: Segment = { first: asIndex(first), crcs: [], sizeBytes: stored.length, keyNumber: keyNumberOf(stored) };
+    const segment: Segment = { first: asIndex(first), crcs: [], sizeBytes: stored.length, keyNumber: readKeyNumber(stored) };
     let index = first;
-    for (const record of decodeSegment(this.#cipher.open(placeOf(first), stored) ?? stored)) {
-      if (index > this.#last) break; // truncated away; it stays on disk as long as the segment
+    for (const record of decodeSegment(this.#cipher.open(getSegmentLocation(first), stored) ?? stored)) {
+      if (index > this.#last) break; // truncated, but stays on disk until its segment is deleted
       if (record === undefined || record.entry.index !== index) {
-        if (index > this.#compactedTo) throw new Fault(`entry ${index} fails its checksum`);
-        this.#forget();
+        if (index > this.#compactedTo) throw new LogIntegrityError(`entry ${index} fails its checksum`);
+        this.#discardAll();
         this.old.push(first);
         return;
       }
@@ -94,14 +96,17 @@ class Chain {
   end(): void {
     const last = this.entries.at(-1);
     const reached = last?.index ?? 0;
-    if (this.#last > this.#compactedTo && reached !== this.#last) throw new Fault(`entries ${reached + 1} to ${this.#last} are missing`);
+    if (this.#last > this.#compactedTo && reached !== this.#last) throw new LogIntegrityError(`entries ${reached + 1} to ${this.#last} are missing`);
     if (last === undefined || this.#head === undefined) return;
     if (reached === this.#last && this.#crcs.at(-1) === this.#head.lastCrc && last.term <= this.#head.hardState.term) return;
-    if (this.#last > this.#compactedTo) throw new Fault(`entry ${reached} is not the one that was written last`);
-    this.#forget();
+    if (this.#last > this.#compactedTo) throw new LogIntegrityError(`entry ${reached} is not the one that was written last`);
+    this.#discardAll();
   }
 
-  /** A segment takes the place of what earlier ones hold from its first index on: they were truncated there. */
+  /**
+   * Drops the entries from index `first` on. A segment that overlaps earlier ones means that the
+   * log was truncated there.
+   */
   #truncate(first: number): void {
     const keep = first - (this.entries[0]?.index ?? first);
     if (keep < 0 || keep >= this.entries.length) return;
@@ -118,16 +123,16 @@ class Chain {
     );
   }
 
-  /** The log begins at this index, which it may do only where it was cut. */
+  /** Starts the log at this index, which is valid only up to the compaction point. */
   #begin(index: number): void {
     if (index > this.#compactedTo + 1) {
       const expected = Math.max(this.#compactedTo, this.entries.at(-1)?.index ?? 0) + 1;
-      throw new Fault(expected === index ? `entry ${index} does not fit the one before it` : `entries ${expected} to ${index - 1} are missing`);
+      throw new LogIntegrityError(expected === index ? `entry ${index} does not fit the one before it` : `entries ${expected} to ${index - 1} are missing`);
     }
-    this.#forget();
+    this.#discardAll();
   }
 
-  #forget(): void {
+  #discardAll(): void {
     for (const segment of this.segments) this.old.push(segment.first);
     this.entries = [];
     this.segments = [];
@@ -135,16 +140,16 @@ class Chain {
   }
 }
 
-async function eachSegment({ database }: LevelLogOptions, take: (first: number, bytes: Buffer) => void): Promise<void> {
+async function forEachSegment({ database }: LevelLogOptions, onSegment: (first: number, bytes: Buffer) => void): Promise<void> {
   const iterator = database.iterator({ gte: entryKey(0), lt: HEAD_KEY, highWaterMarkBytes: LOAD_BATCH_BYTES });
   try {
     for (;;) {
       const rows = await iterator.nextv(LOAD_BATCH_SEGMENTS);
       if (rows.length === 0) return;
       for (const [key, value] of rows) {
-        const index = indexOfKey(key);
-        if (index === undefined) throw new Fault("a key is none of the log's");
-        take(index, value);
+        const index = parseEntryKey(key);
+        if (index === undefined) throw new LogIntegrityError("found a key that does not belong to the log");
+        onSegment(index, value);
       }
     }
   } finally {
@@ -152,8 +157,8 @@ async function eachSegment({ database }: LevelLogOptions, take: (first: number, 
   }
 }
 
-/** Finishes a compaction that a crash cut short. */
-async function dropOld({ database }: LevelLogOptions, firsts: readonly number[]): Promise<void> {
+/** Finishes a compaction that a crash interrupted. */
+async function deleteStaleSegments({ database }: LevelLogOptions, firsts: readonly number[]): Promise<void> {
   if (firsts.length > 0) await database.batch(firsts.map((first) => ({ type: "del" as const, key: entryKey(first) })));
 }
 

@@ -4,9 +4,9 @@ import type { KvorumError } from "../../lib/util/errors.ts";
 import type { SnapshotMeta } from "../raft/index.ts";
 import type { SyncedMark } from "./synced-mark.ts";
 
-/** Encrypts records for their place and decrypts them: `DataKeys`. */
+/** Encrypts and decrypts records, binding each to its location. Implemented by `DataKeys`. */
 export interface RecordCipher {
-  /** The number of the key that new records get; 0: none. */
+  /** The number of the key for new records, or 0 for plaintext. */
   readonly current: number;
   seal(place: string, bytes: Buffer): Buffer;
   open(place: string, bytes: Buffer): Buffer | undefined;
@@ -18,14 +18,14 @@ export interface LevelLogOptions {
   readonly database: LogDatabase;
   readonly folder: string;
   readonly mark: SyncedMark;
-  /** What the mark said when it was opened. */
+  /** The sequence number in the synced mark when it was opened. */
   readonly markedSequence: number | undefined;
-  /** The whole snapshots on this disk, the newest first. */
+  /** The intact snapshots on disk, newest first. */
   readonly snapshots: readonly SnapshotMeta[];
   readonly logger: Logger;
   readonly cipher: RecordCipher;
-  /** Finds out which file is to blame when something is wrong. */
+  /** Builds the error for an integrity problem, identifying the damaged file. */
   readonly blame: (fault: string, cause?: unknown) => Promise<KvorumError>;
-  /** Called after the log was cut, and after space was given back. */
+  /** Called after the log is compacted and after disk space is reclaimed. */
   readonly onSpaceChanged: () => Promise<void>;
 }

@@ -2,8 +2,8 @@ import { asTerm } from "../../lib/util/ids.ts";
 import type { RaftStorage, SnapshotMeta, SnapshotSink, SnapshotSource, SnapshotStore } from "../raft/index.ts";
 
 /**
- * Storage that forgets: for `agent -dev`, which keeps nothing, as Consul's. Raft itself holds the log in memory; only the
- * newest snapshot is kept, for servers that join.
+ * Opens non-persistent storage for `agent -dev`. Raft already holds the log in memory, so only the
+ * newest snapshot is retained, for joining servers.
  */
 export function openMemory(): RaftStorage {
   return {

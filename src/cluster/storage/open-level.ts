@@ -3,13 +3,13 @@ import { basename, join } from "node:path";
 import type { Files, Platform } from "../../lib/platform/index.ts";
 import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import type { RaftStorage } from "../raft/index.ts";
-import { afterStart } from "./data-folder.ts";
+import { afterStart } from "./data-directory.ts";
 import type { DataEncryption } from "./encryption/data-encryption.ts";
 import { DataKeys } from "./encryption/data-keys.ts";
 import { CorruptError } from "./errors.ts";
 import { FormatFile } from "./format.ts";
 import { FormatGuard, type VersionReader } from "./format-guard.ts";
-import { findDamagedTable, inspectLevel, type LevelCondition } from "./level/inspect.ts";
+import { findDamagedTable, inspectLevel, type LevelDbStatus } from "./level/inspect.ts";
 import { LevelLog } from "./level-log.ts";
 import { CACHE_BYTES, WRITE_BUFFER_BYTES } from "./limits.ts";
 import type { LogDatabase } from "./log-options.ts";
@@ -18,7 +18,7 @@ import { SyncedMark } from "./synced-mark.ts";
 
 export interface LevelOptions {
   readonly platform: Pick<Platform, "files" | "log"> & Partial<Pick<Platform, "metrics">>;
-  /** The data directory, taken before by `openDataFolder`. */
+  /** The data directory, already locked by `openDataDirectory`. */
   readonly folder: string;
   readonly encryption?: DataEncryption | undefined;
   /** Without it, the format number of the directory never rises. */
@@ -28,43 +28,44 @@ export interface LevelOptions {
 const UNVERSIONED: VersionReader = { entryVersion: () => 0, snapshotVersion: () => 0 };
 
 /**
- * Opens raft's storage below `<folder>/raft`: `log/` (LevelDB), `synced` (see `SyncedMark`) and `snapshots/`.
- * Rejects with code `corrupt` when files were lost or damaged, and `disk` when they cannot be opened or are in use.
- * Content is verified by `log.load()`.
+ * Opens the Raft storage under `<folder>/raft`: `log/` (LevelDB), `synced` (see `SyncedMark`) and
+ * `snapshots/`. Rejects with `corrupt` if files are missing or damaged, and with `disk` if they
+ * cannot be opened or are in use. `log.load()` verifies the contents.
  */
 export async function openLevel(options: LevelOptions): Promise<RaftStorage> {
   const { files, log } = options.platform;
   const logger = log.logger.named("storage");
-  const raftFolder = join(options.folder, "raft");
-  const logFolder = join(raftFolder, "log");
-  const markPath = join(raftFolder, "synced");
-  for (const path of [raftFolder, logFolder]) await files.makeFolder(path, { private: true });
+  const raftDir = join(options.folder, "raft");
+  const logDir = join(raftDir, "log");
+  const markPath = join(raftDir, "synced");
+  for (const path of [raftDir, logDir]) await files.makeFolder(path, { private: true });
 
-  const condition = await inspectLevel(files, logFolder);
-  if (condition.isNew && ((await files.size(markPath)) ?? 0) > 0) throw new CorruptError(logFolder, "it is empty, but there was a log in it");
-  const rescued = await rescue(condition, raftFolder);
-  const snapshots = await FileSnapshotStore.open({ files, folder: join(raftFolder, "snapshots"), logger });
+  const condition = await inspectLevel(files, logDir);
+  if (condition.isNew && ((await files.size(markPath)) ?? 0) > 0) throw new CorruptError(logDir, "it is empty, but there was a log in it");
+  const backupPath = await backUpTornLog(condition, raftDir);
+  const snapshots = await FileSnapshotStore.open({ files, folder: join(raftDir, "snapshots"), logger });
   const used = options.platform.metrics?.gauge(
     "raft.storage.disk_bytes",
-    "Bytes that LevelDB's files of the raft log take, as of the last start or cut of the log",
+    "Size in bytes of the Raft log's LevelDB files, as of the last start or log compaction",
   );
-  const measure = async (): Promise<void> => used?.set(await sizeOfFolder(files, logFolder));
+  const measure = async (): Promise<void> => used?.set(await getDirectorySize(files, logDir));
   await measure();
-  const database = await openDatabase(logFolder, condition);
+  const database = await openDatabase(logDir, condition);
   const { mark, sequence } = await SyncedMark.open(markPath).catch(async (error: unknown) => {
     await database.close();
     throw new KvorumError("disk", `Cannot open "${markPath}": ${messageOf(error)}`, { cause: error });
   });
 
-  const blame = async (fault: string, cause?: unknown): Promise<KvorumError> => {
-    const table = await findDamagedTable(files, logFolder).catch(() => undefined); // the fault itself is reported all the same
-    if (table !== undefined) return new CorruptError(table.path, `${table.fault}, and ${fault}`, { cause });
-    const kept = rescued === undefined ? "" : ` (the write-ahead log as it was found is kept in "${rescued}")`;
-    return new CorruptError(condition.torn?.path ?? logFolder, `${fault}${kept}`, { cause });
+  const blame = async (problem: string, cause?: unknown): Promise<KvorumError> => {
+    // the original problem is still reported
+    const table = await findDamagedTable(files, logDir).catch(() => undefined);
+    if (table !== undefined) return new CorruptError(table.path, `${table.fault}, and ${problem}`, { cause });
+    const backupNote = backupPath === undefined ? "" : ` (the write-ahead log as it was found is kept in "${backupPath}")`;
+    return new CorruptError(condition.torn?.path ?? logDir, `${problem}${backupNote}`, { cause });
   };
   const levelLog = new LevelLog({
     database,
-    folder: logFolder,
+    folder: logDir,
     mark,
     markedSequence: sequence,
     snapshots: snapshots.metas,
@@ -85,10 +86,10 @@ export async function openLevel(options: LevelOptions): Promise<RaftStorage> {
         const stored = await levelLog.load();
         await afterStart(options.encryption, () => snapshots.cleanUp());
         attached ??= options.encryption?.attach(levelLog);
-        if (condition.torn !== undefined && rescued !== undefined) {
+        if (condition.torn !== undefined && backupPath !== undefined) {
           const { path, brokenAt, sizeBytes } = condition.torn;
           logger.warn("Dropped a torn write at the end of the log; nothing in it had been acknowledged", { file: path, bytes: sizeBytes - brokenAt });
-          await files.remove(rescued);
+          await files.remove(backupPath);
         }
         return stored;
       },
@@ -101,10 +102,13 @@ export async function openLevel(options: LevelOptions): Promise<RaftStorage> {
   };
 }
 
-/** Keeps a log with a broken end as it is, for LevelDB will rewrite it before anyone knows whether something of worth was lost. */
-async function rescue(condition: LevelCondition, raftFolder: string): Promise<string | undefined> {
+/**
+ * Copies a write-ahead log with a torn tail, because LevelDB rewrites it before we can tell whether
+ * acknowledged data was lost.
+ */
+async function backUpTornLog(condition: LevelDbStatus, raftDir: string): Promise<string | undefined> {
   if (condition.torn === undefined) return undefined;
-  const copy = join(raftFolder, `torn-${basename(condition.torn.path)}`);
+  const copy = join(raftDir, `torn-${basename(condition.torn.path)}`);
   await copyFile(condition.torn.path, copy).catch((error: unknown) => {
     throw new KvorumError("disk", `Cannot keep a copy of "${condition.torn?.path}": ${messageOf(error)}`, { cause: error });
   });
@@ -116,13 +120,14 @@ export function loadLevelDb(): Promise<typeof import("level")> {
   return import("level");
 }
 
-async function openDatabase(folder: string, condition: LevelCondition): Promise<LogDatabase> {
+async function openDatabase(folder: string, condition: LevelDbStatus): Promise<LogDatabase> {
   const { Level } = await loadLevelDb();
   const database = new Level<Buffer, Buffer>(folder, {
     keyEncoding: "buffer",
     valueEncoding: "buffer",
     createIfMissing: condition.isNew,
-    compression: false, // what is stored is small or compressed already; the processor has better things to do
+    // entries are small or already compressed, so compression would waste CPU time
+    compression: false,
     writeBufferSize: WRITE_BUFFER_BYTES,
     cacheSize: CACHE_BYTES,
   });
@@ -138,7 +143,7 @@ async function openDatabase(folder: string, condition: LevelCondition): Promise<
   }
 }
 
-async function sizeOfFolder(files: Files, folder: string): Promise<number> {
+async function getDirectorySize(files: Files, folder: string): Promise<number> {
   let sizeBytes = 0;
   for (const name of await files.list(folder)) sizeBytes += (await files.size(join(folder, name))) ?? 0;
   return sizeBytes;

@@ -5,14 +5,14 @@ import { asNodeId } from "../../lib/util/ids.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
 import type { Configuration, ServerEntry } from "../raft/index.ts";
 
-/** What an operator wrote into `raft/peers.json` to bring a cluster back that lost its quorum. */
+/** The contents of `raft/peers.json`, which an operator writes to recover from quorum loss. */
 export type PeersFile =
-  /** `["10.0.0.1:8300"]`, as for Consul's raft protocol 2: the ids must be known from the log. */
+  /** `["10.0.0.1:8300"]`, Consul's format for Raft protocol 2. The IDs are looked up in the log. */
   | { readonly kind: "addresses"; readonly addresses: readonly string[] }
-  /** `[{"id": "…", "address": "10.0.0.1:8300", "non_voter": false}]`, as for protocol 3. */
+  /** `[{"id": "…", "address": "10.0.0.1:8300", "non_voter": false}]`, the format for protocol 3. */
   | { readonly kind: "servers"; readonly servers: readonly ServerEntry[] };
 
-const EXPLANATION = `This server looks for a file peers.json in this folder when it starts. It is for one situation only: a
+const PEERS_INFO_TEXT = `This server looks for a file peers.json in this folder when it starts. It is for one situation only: a
 majority of the servers is gone for good, so that the rest can no longer elect a leader.
 
 Writing the file says: these are the servers from now on, whatever the log says. What the lost servers
@@ -32,9 +32,12 @@ had acknowledged and the remaining ones have not got is lost.
   3. Start them. Each takes the file in and deletes it.
 `;
 
-/** `undefined` when there is no such file. Rejects with code `config`, naming the file and the fault. */
-export async function readPeersFile(files: Files, folder: string): Promise<PeersFile | undefined> {
-  const path = peersPath(folder);
+/**
+ * Reads `peers.json`, or returns `undefined` if it does not exist. Rejects with `config` if it is
+ * invalid.
+ */
+export async function readPeersFile(files: Files, dataDir: string): Promise<PeersFile | undefined> {
+  const path = peersPath(dataDir);
   const content = await files.read(path);
   if (content === undefined) return undefined;
   try {
@@ -45,23 +48,24 @@ export async function readPeersFile(files: Files, folder: string): Promise<Peers
 }
 
 /**
- * The configuration that the file means; names come from what the log knows, and so do the ids of plain addresses.
- * Throws code `config` when an address is unknown.
+ * Converts a peers file to a Raft configuration. Server names, and the IDs of plain addresses, come
+ * from the known configuration. Throws `config` if an address is unknown.
  */
-export function configurationOf(file: PeersFile, known: Configuration): Configuration {
-  const servers = file.kind === "servers" ? file.servers.map((server) => named(server, known)) : file.addresses.map((address) => find(address, known));
+export function toRaftConfiguration(file: PeersFile, known: Configuration): Configuration {
+  const servers =
+    file.kind === "servers" ? file.servers.map((server) => withKnownName(server, known)) : file.addresses.map((address) => findByAddress(address, known));
   return { servers: [...servers].sort((a, b) => (a.id < b.id ? -1 : 1)) };
 }
 
-/** The file has been taken in. */
-export async function forgetPeersFile(files: Files, folder: string): Promise<void> {
-  await files.remove(peersPath(folder));
+/** Deletes `peers.json` after it has been applied. */
+export async function deletePeersFile(files: Files, dataDir: string): Promise<void> {
+  await files.remove(peersPath(dataDir));
 }
 
-/** Leaves an explanation of `peers.json` where an operator in need will look, as Consul does. */
-export async function writePeersInfo(files: Files, folder: string): Promise<void> {
-  const path = join(folder, "raft", "peers.info");
-  if ((await files.size(path)) === undefined) await files.replace(path, Buffer.from(EXPLANATION));
+/** Writes `peers.info`, which explains `peers.json` to operators, as Consul does. */
+export async function writePeersInfo(files: Files, dataDir: string): Promise<void> {
+  const path = join(dataDir, "raft", "peers.info");
+  if ((await files.size(path)) === undefined) await files.replace(path, Buffer.from(PEERS_INFO_TEXT));
 }
 
 function decodePeers(json: unknown): PeersFile {
@@ -70,7 +74,7 @@ function decodePeers(json: unknown): PeersFile {
   const addresses = rows.filter((row) => typeof row === "string");
   const file: PeersFile =
     addresses.length === rows.length ? { kind: "addresses", addresses: addresses.map(checkAddress) } : { kind: "servers", servers: rows.map(decodeServer) };
-  refuseDoubles(file.kind === "addresses" ? file.addresses : file.servers.flatMap(({ id, address }) => [id, address]));
+  rejectDuplicates(file.kind === "addresses" ? file.addresses : file.servers.flatMap(({ id, address }) => [id, address]));
   if (file.kind === "servers" && !file.servers.some(({ suffrage }) => suffrage === "voter")) throw new Error("none of the servers is a voter");
   return file;
 }
@@ -89,7 +93,7 @@ function checkAddress(address: string): string {
   return address;
 }
 
-function refuseDoubles(values: readonly string[]): void {
+function rejectDuplicates(values: readonly string[]): void {
   const seen = new Set<string>();
   for (const value of values) {
     if (seen.has(value)) throw new Error(`"${value}" is there twice`);
@@ -97,16 +101,16 @@ function refuseDoubles(values: readonly string[]): void {
   }
 }
 
-function named(server: ServerEntry, known: Configuration): ServerEntry {
+function withKnownName(server: ServerEntry, known: Configuration): ServerEntry {
   return { ...server, name: known.servers.find(({ id }) => id === server.id)?.name ?? "" };
 }
 
-function find(address: string, known: Configuration): ServerEntry {
+function findByAddress(address: string, known: Configuration): ServerEntry {
   const server = known.servers.find((candidate) => candidate.address === address);
   if (server === undefined) throw new KvorumError("config", `Cannot recover: the log has no server at "${address}"; give its id as well`);
   return { ...server, suffrage: "voter" };
 }
 
-function peersPath(folder: string): string {
-  return join(folder, "raft", "peers.json");
+function peersPath(dataDir: string): string {
+  return join(dataDir, "raft", "peers.json");
 }

@@ -19,28 +19,28 @@ const ENTRY_HEADER_BYTES = 21;
 const HEAD_HEADER_BYTES = 32;
 const NO_BYTES = Buffer.alloc(0);
 
-/** A stored entry as it was read, checked against its own checksum only. */
+/** A decoded entry that has been verified only against its own checksum. */
 export interface EntryRecord {
   readonly entry: Entry;
   readonly crc: number;
   readonly previousCrc: number;
 }
 
-/** The one record that every batch writes anew: what the log is as of that batch. */
+/** The record that every batch rewrites. It describes the log as of that batch. */
 export interface Head {
-  /** Grows by one with every batch. */
+  /** Incremented with every batch. */
   readonly sequence: number;
   readonly hardState: HardState;
   readonly lastIndex: Index;
   /** The checksum of the entry at `lastIndex`; 0 before the first entry. */
   readonly lastCrc: number;
-  /** Entries up to here may be missing. */
+  /** Entries up to this index may have been deleted. */
   readonly compactedTo: Index;
 }
 
-/** Entries that follow each other, as one value. Encodes into one new buffer; each payload is copied once. */
+/** Encodes consecutive entries into one new buffer, copying each payload once. */
 export function encodeSegment(entries: readonly Entry[], previousCrc: number): { readonly bytes: Buffer; readonly crcs: readonly number[] } {
-  const payloads = entries.map(payloadOf);
+  const payloads = entries.map(encodePayload);
   const sizeBytes = payloads.reduce((sum, payload) => sum + LENGTH_BYTES + ENTRY_HEADER_BYTES + payload.length, 0);
   const bytes = Buffer.allocUnsafe(sizeBytes);
   const crcs: number[] = [];
@@ -58,7 +58,10 @@ export function encodeSegment(entries: readonly Entry[], previousCrc: number): {
   return { bytes, crcs };
 }
 
-/** The entries of a segment in order, up to the first whose checksum or length is wrong: there comes `undefined`, and no more. */
+/**
+ * Yields a segment's entries in order. At the first invalid checksum or length, yields `undefined`
+ * and stops.
+ */
 export function* decodeSegment(bytes: Buffer): Generator<EntryRecord | undefined> {
   for (let at = 0; at < bytes.length; ) {
     const length = at + LENGTH_BYTES <= bytes.length ? bytes.readUInt32BE(at) : Number.POSITIVE_INFINITY;
@@ -69,19 +72,22 @@ export function* decodeSegment(bytes: Buffer): Generator<EntryRecord | undefined
   }
 }
 
-/** Fills `record`, whose length is right, and gives its checksum. */
+/** Encodes an entry into `record`, which must have the exact length, and returns its checksum. */
 function encodeEntry(record: Buffer, entry: Entry, from: { readonly payload: Uint8Array; readonly previousCrc: number }): number {
   record.writeUInt32BE(from.previousCrc, 4);
   record[8] = KIND[entry.kind];
   record.writeUIntBE(entry.term, 9, 6);
   record.writeUIntBE(entry.index, 15, 6);
   record.set(from.payload, ENTRY_HEADER_BYTES);
-  return seal(record);
+  return writeChecksum(record);
 }
 
-/** `undefined` when the record fails its checksum. The entry's data are a view of `bytes`. */
+/**
+ * Decodes an entry, or returns `undefined` if its checksum fails. The entry's data is a view of
+ * `bytes`.
+ */
 function decodeEntry(bytes: Buffer): EntryRecord | undefined {
-  if (!isSealed(bytes, ENTRY_HEADER_BYTES)) return undefined;
+  if (!hasValidChecksum(bytes, ENTRY_HEADER_BYTES)) return undefined;
   const term = asTerm(bytes.readUIntBE(9, 6));
   const index = asIndex(bytes.readUIntBE(15, 6));
   const payload = bytes.subarray(ENTRY_HEADER_BYTES);
@@ -107,13 +113,13 @@ export function encodeHead(head: Head): Buffer {
   bytes.writeUInt32BE(head.lastCrc, 22);
   bytes.writeUIntBE(head.compactedTo, 26, 6);
   bytes.set(vote, HEAD_HEADER_BYTES);
-  seal(bytes);
+  writeChecksum(bytes);
   return bytes;
 }
 
-/** `undefined` when the record fails its checksum. */
+/** Decodes the head record, or returns `undefined` if its checksum fails. */
 export function decodeHead(bytes: Buffer): Head | undefined {
-  if (!isSealed(bytes, HEAD_HEADER_BYTES)) return undefined;
+  if (!hasValidChecksum(bytes, HEAD_HEADER_BYTES)) return undefined;
   const vote = bytes.toString("utf8", HEAD_HEADER_BYTES);
   return {
     sequence: bytes.readUIntBE(4, 6),
@@ -124,7 +130,7 @@ export function decodeHead(bytes: Buffer): Head | undefined {
   };
 }
 
-/** Reads a configuration from parsed JSON. Throws a plain `Error` that says what is wrong with it. */
+/** Decodes a configuration from parsed JSON. Throws a plain `Error` if it is malformed. */
 export function decodeConfiguration(json: unknown): Configuration {
   const servers = field(json, "servers");
   if (!Array.isArray(servers)) throw new Error("servers is not a list");
@@ -153,7 +159,7 @@ function field(json: unknown, name: string): unknown {
   return (json as Readonly<Record<string, unknown>>)[name];
 }
 
-function payloadOf(entry: Entry): Uint8Array {
+function encodePayload(entry: Entry): Uint8Array {
   switch (entry.kind) {
     case "noop":
       return NO_BYTES;
@@ -166,13 +172,13 @@ function payloadOf(entry: Entry): Uint8Array {
   }
 }
 
-function seal(bytes: Buffer): number {
+function writeChecksum(bytes: Buffer): number {
   const crc = crc32(bytes.subarray(4));
   bytes.writeUInt32BE(crc, 0);
   return crc;
 }
 
-function isSealed(bytes: Buffer, least: number): boolean {
-  assert(least >= 4, "a record has room for its checksum");
-  return bytes.length >= least && crc32(bytes.subarray(4)) === bytes.readUInt32BE(0);
+function hasValidChecksum(bytes: Buffer, minBytes: number): boolean {
+  assert(minBytes >= 4, "a record has room for its checksum");
+  return bytes.length >= minBytes && crc32(bytes.subarray(4)) === bytes.readUInt32BE(0);
 }

@@ -4,26 +4,29 @@ import { SEGMENT_BYTES } from "./limits.ts";
 import type { RecordCipher } from "./log-options.ts";
 import { encodeSegment } from "./record.ts";
 
-/** Entries that are stored as one value, under the index of the first. */
+/** Consecutive entries stored as one value, keyed by the first one's index. */
 export interface Segment {
   readonly first: Index;
-  /** The checksum of each entry. An entry that was truncated away is no longer here, but still on disk until its segment goes. */
+  /**
+   * The checksum of each entry. Truncated entries are removed here but stay on disk until the
+   * segment is deleted.
+   */
   readonly crcs: number[];
   readonly sizeBytes: number;
-  /** The number of the key that it is encrypted with; 0: it is plain text. */
+  /** The number of the segment's encryption key, or 0 for plaintext. */
   keyNumber: number;
 }
 
-/** What an encrypted segment is bound to. */
-export function placeOf(first: number): string {
+/** Returns the authenticated location of an encrypted segment. */
+export function getSegmentLocation(first: number): string {
   return `log ${first}`;
 }
 
-export function lastOf(segment: Segment): number {
+export function getSegmentLastIndex(segment: Segment): number {
   return segment.first + segment.crcs.length - 1;
 }
 
-/** Cuts the entries of a batch into segments of bounded size and encodes them. */
+/** Splits a batch's entries into segments of bounded size and encodes them. */
 export function* encodeSegments(
   entries: readonly Entry[],
   previousCrc: number,
@@ -36,7 +39,7 @@ export function* encodeSegments(
     const part = entries.slice(from, to);
     const { bytes: plain, crcs } = encodeSegment(part, crc);
     const first = asIndex(part[0]?.index ?? 0);
-    const bytes = cipher.seal(placeOf(first), plain);
+    const bytes = cipher.seal(getSegmentLocation(first), plain);
     yield { segment: { first, crcs: [...crcs], sizeBytes: bytes.length, keyNumber: cipher.current }, bytes };
     crc = crcs.at(-1) ?? crc;
     from = to;

@@ -3,16 +3,16 @@ import { asIndex, asTerm } from "../../lib/util/ids.ts";
 import type { SnapshotMeta } from "../raft/index.ts";
 import { decodeConfiguration } from "./record.ts";
 
-/** A snapshot's meta data on disk: what it stands for, and the checksums of its content. */
+/** A snapshot's on-disk metadata: its Raft metadata and the checksums of its content. */
 export interface StoredSnapshot {
   readonly meta: SnapshotMeta;
   readonly sizeBytes: number;
   readonly blockBytes: number;
-  /** CRC-32 of each block of `blockBytes`, the last one shorter. */
+  /** CRC-32 of each block of `blockBytes`. The last block may be shorter. */
   readonly blockCrcs: readonly number[];
 }
 
-/** Checksums of a stream of bytes, block by block. */
+/** Computes per-block checksums of a byte stream. */
 export class BlockChecksums {
   readonly #blockBytes: number;
   readonly crcs: number[] = [];
@@ -33,7 +33,7 @@ export class BlockChecksums {
     }
   }
 
-  /** Closes the last block. */
+  /** Finishes the current block. */
   end(): void {
     if (this.#filled === 0) return;
     this.crcs.push(this.#crc);
@@ -42,7 +42,7 @@ export class BlockChecksums {
   }
 }
 
-/** `meta.json`: JSON with a checksum of its own over the text of its `snapshot` member. */
+/** Encodes `meta.json`, which includes a checksum over the JSON text of its `snapshot` field. */
 export function encodeStoredSnapshot({ meta, sizeBytes, blockBytes, blockCrcs }: StoredSnapshot): Buffer {
   const blocks = Buffer.alloc(blockCrcs.length * 4);
   blockCrcs.forEach((crc, at) => void blocks.writeUInt32BE(crc, at * 4));
@@ -50,32 +50,32 @@ export function encodeStoredSnapshot({ meta, sizeBytes, blockBytes, blockCrcs }:
   return Buffer.from(`${JSON.stringify({ checksum: crc32(JSON.stringify(snapshot)), snapshot })}\n`, "utf8");
 }
 
-/** Throws a plain `Error` that says what is wrong. */
+/** Decodes `meta.json`. Throws a plain `Error` if it is malformed. */
 export function decodeStoredSnapshot(bytes: Buffer): StoredSnapshot {
-  const { checksum, snapshot } = fields(JSON.parse(bytes.toString("utf8")));
+  const { checksum, snapshot } = asObject(JSON.parse(bytes.toString("utf8")));
   if (crc32(JSON.stringify(snapshot)) !== checksum) throw new Error("it fails its checksum");
-  const { index, term, configuration, configurationIndex, sizeBytes, blockBytes, blockCrcs } = fields(snapshot);
+  const { index, term, configuration, configurationIndex, sizeBytes, blockBytes, blockCrcs } = asObject(snapshot);
   if (typeof blockCrcs !== "string") throw new Error("it holds no checksums");
   const blocks = Buffer.from(blockCrcs, "base64");
   return {
     meta: {
-      index: asIndex(whole(index)),
-      term: asTerm(whole(term)),
+      index: asIndex(asCount(index)),
+      term: asTerm(asCount(term)),
       configuration: decodeConfiguration(configuration),
-      configurationIndex: asIndex(whole(configurationIndex)),
+      configurationIndex: asIndex(asCount(configurationIndex)),
     },
-    sizeBytes: whole(sizeBytes),
-    blockBytes: whole(blockBytes),
+    sizeBytes: asCount(sizeBytes),
+    blockBytes: asCount(blockBytes),
     blockCrcs: Array.from({ length: blocks.length / 4 }, (_, at) => blocks.readUInt32BE(at * 4)),
   };
 }
 
-function fields(json: unknown): Readonly<Record<string, unknown>> {
+function asObject(json: unknown): Readonly<Record<string, unknown>> {
   if (typeof json !== "object" || json === null) throw new Error("it is not an object");
   return json as Readonly<Record<string, unknown>>;
 }
 
-function whole(value: unknown): number {
-  if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0) throw new Error("a number in it is not whole");
+function asCount(value: unknown): number {
+  if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0) throw new Error("it contains a number that is not a non-negative integer");
   return value;
 }

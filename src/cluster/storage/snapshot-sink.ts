@@ -8,12 +8,14 @@ export interface SinkOptions {
   readonly files: Files;
   readonly folder: string;
   readonly meta: SnapshotMeta;
-  /** Tells snapshots of one entry apart: the newer has the larger. */
+  /** A sequence number that orders snapshots with the same index. */
   readonly number: number;
   readonly onCommitted: (name: string, stored: StoredSnapshot) => Promise<void>;
 }
 
-/** Writes a snapshot into a folder with a temporary name, which it gets rid of last of all. */
+/**
+ * Writes a snapshot into a temporary directory, which is renamed as the last step of the commit.
+ */
 export class FileSnapshotSink implements SnapshotSink {
   readonly #options: SinkOptions;
   readonly #temporary: string;
@@ -29,7 +31,7 @@ export class FileSnapshotSink implements SnapshotSink {
   }
 
   static async create(options: SinkOptions): Promise<FileSnapshotSink> {
-    const temporary = join(options.folder, `tmp-${nameOf(options)}`);
+    const temporary = join(options.folder, `tmp-${getSnapshotName(options)}`);
     await options.files.makeFolder(temporary);
     return new FileSnapshotSink(options, temporary, await options.files.create(join(temporary, "state.bin")));
   }
@@ -51,7 +53,7 @@ export class FileSnapshotSink implements SnapshotSink {
     this.#checksums.end();
     const stored: StoredSnapshot = { meta, sizeBytes: this.#sizeBytes, blockBytes: SNAPSHOT_BLOCK_BYTES, blockCrcs: this.#checksums.crcs };
     await files.replace(join(this.#temporary, "meta.json"), encodeStoredSnapshot(stored));
-    const name = nameOf(this.#options);
+    const name = getSnapshotName(this.#options);
     await files.rename(this.#temporary, join(folder, name));
     await onCommitted(name, stored);
   }
@@ -62,6 +64,6 @@ export class FileSnapshotSink implements SnapshotSink {
   }
 }
 
-function nameOf({ meta, number }: SinkOptions): string {
+function getSnapshotName({ meta, number }: SinkOptions): string {
   return `${meta.term}-${meta.index}-${number}`;
 }

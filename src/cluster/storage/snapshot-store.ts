@@ -4,7 +4,7 @@ import type { Files, Logger } from "../../lib/platform/index.ts";
 import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import type { SnapshotMeta, SnapshotSink, SnapshotSource, SnapshotStore } from "../raft/index.ts";
 import { CorruptError } from "./errors.ts";
-import { SNAPSHOTS_KEPT } from "./limits.ts";
+import { SNAPSHOTS_RETAINED } from "./limits.ts";
 import { decodeStoredSnapshot, type StoredSnapshot } from "./snapshot-meta.ts";
 import { FileSnapshotSink } from "./snapshot-sink.ts";
 
@@ -14,52 +14,55 @@ export interface SnapshotStoreOptions {
   readonly logger: Logger;
 }
 
-/** A snapshot in its folder `<term>-<index>-<number>`: `state.bin`, and `meta.json`, which is written last. */
-interface Kept extends StoredSnapshot {
+/**
+ * A snapshot in its directory `<term>-<index>-<number>`, which holds `state.bin` and `meta.json`
+ * (written last).
+ */
+interface SnapshotEntry extends StoredSnapshot {
   readonly name: string;
   readonly number: number;
 }
 
-/** Snapshots as folders of files. */
+/** Stores each snapshot as a directory of files. */
 export class FileSnapshotStore implements SnapshotStore {
   readonly #options: SnapshotStoreOptions;
-  /** The newest first. */
-  #kept: readonly Kept[];
-  /** Name → how many are reading it. */
+  /** Newest first. */
+  #snapshots: readonly SnapshotEntry[];
+  /** The number of open readers per snapshot name. */
   readonly #readers = new Map<string, number>();
   #unusable: readonly string[];
   #nextNumber: number;
 
-  private constructor(options: SnapshotStoreOptions, kept: readonly Kept[], unusable: readonly string[]) {
+  private constructor(options: SnapshotStoreOptions, snapshots: readonly SnapshotEntry[], unusable: readonly string[]) {
     this.#options = options;
-    this.#kept = kept;
+    this.#snapshots = snapshots;
     this.#unusable = unusable;
-    const numbers = [...kept.map(({ number }) => number), ...unusable.map((name) => Number(/\d+$/.exec(name)?.[0] ?? 0))];
+    const numbers = [...snapshots.map(({ number }) => number), ...unusable.map((name) => Number(/\d+$/.exec(name)?.[0] ?? 0))];
     this.#nextNumber = 1 + Math.max(0, ...numbers);
   }
 
   /**
-   * Verifies every snapshot and ignores damaged ones, so that an older one can serve. Changes no
-   * snapshot. Rejects with `disk` if one cannot be read: an access error is not damage.
+   * Verifies every snapshot and ignores damaged ones, so that an older one can be used. Modifies no
+   * snapshot. Rejects with `disk` if one cannot be read, since an access error is not damage.
    */
   static async open(options: SnapshotStoreOptions): Promise<FileSnapshotStore> {
     const { files, folder, logger } = options;
     await files.makeFolder(folder);
-    const kept: Kept[] = [];
+    const snapshots: SnapshotEntry[] = [];
     const unusable: string[] = [];
     for (const name of await files.list(folder)) {
       if (name.startsWith("tmp-")) unusable.push(name);
       const number = /^\d+-\d+-(\d+)$/.exec(name)?.[1];
       if (number === undefined) continue;
       try {
-        kept.push({ ...(await verify(files, join(folder, name))), name, number: Number(number) });
+        snapshots.push({ ...(await verify(files, join(folder, name))), name, number: Number(number) });
       } catch (error) {
         if (error instanceof KvorumError && error.code === "disk") throw error;
         logger.warn("Found a damaged snapshot", { snapshot: join(folder, name), error: messageOf(error) });
         unusable.push(name);
       }
     }
-    return new FileSnapshotStore(options, newestFirst(kept), unusable);
+    return new FileSnapshotStore(options, newestFirst(snapshots), unusable);
   }
 
   /** Removes the half-written snapshots that `open` found, and renames damaged ones to `damaged-…`. */
@@ -77,9 +80,9 @@ export class FileSnapshotStore implements SnapshotStore {
     }
   }
 
-  /** What the whole snapshots stand for, the newest first. */
+  /** The metadata of the intact snapshots, newest first. */
   get metas(): readonly SnapshotMeta[] {
-    return this.#kept.map(({ meta }) => meta);
+    return this.#snapshots.map(({ meta }) => meta);
   }
 
   create(meta: SnapshotMeta): Promise<SnapshotSink> {
@@ -88,34 +91,34 @@ export class FileSnapshotStore implements SnapshotStore {
   }
 
   async latest(): Promise<SnapshotSource | undefined> {
-    const newest = this.#kept[0];
+    const newest = this.#snapshots[0];
     if (newest === undefined) return undefined;
     this.#readers.set(newest.name, (this.#readers.get(newest.name) ?? 0) + 1);
     const path = join(this.#options.folder, newest.name, "state.bin");
-    return new FileSnapshotSource(this.#options.files, path, newest, () => this.#letGo(newest.name));
+    return new FileSnapshotSource(this.#options.files, path, newest, () => this.#release(newest.name));
   }
 
-  async #add(added: Kept): Promise<void> {
-    this.#kept = newestFirst([added, ...this.#kept]);
+  async #add(added: SnapshotEntry): Promise<void> {
+    this.#snapshots = newestFirst([added, ...this.#snapshots]);
     await this.#prune();
   }
 
-  async #letGo(name: string): Promise<void> {
+  async #release(name: string): Promise<void> {
     const left = (this.#readers.get(name) ?? 1) - 1;
     if (left > 0) this.#readers.set(name, left);
     else this.#readers.delete(name);
     await this.#prune();
   }
 
-  /** Removes what is old and not being read. */
+  /** Removes old snapshots that have no open readers. */
   async #prune(): Promise<void> {
-    const old = this.#kept.slice(SNAPSHOTS_KEPT).filter(({ name }) => !this.#readers.has(name));
-    this.#kept = this.#kept.filter((kept) => !old.includes(kept));
+    const old = this.#snapshots.slice(SNAPSHOTS_RETAINED).filter(({ name }) => !this.#readers.has(name));
+    this.#snapshots = this.#snapshots.filter((snapshots) => !old.includes(snapshots));
     for (const { name } of old) await this.#options.files.remove(join(this.#options.folder, name));
   }
 }
 
-/** Reads whole blocks and verifies each. */
+/** Reads a snapshot in whole blocks and verifies each one. */
 class FileSnapshotSource implements SnapshotSource {
   readonly meta: SnapshotMeta;
   readonly sizeBytes: number;
@@ -170,7 +173,7 @@ async function verify(files: Files, folder: string): Promise<StoredSnapshot> {
   const stored = decodeStoredSnapshot(meta);
   const path = join(folder, "state.bin");
   const sizeBytes = await files.size(path);
-  if (sizeBytes !== stored.sizeBytes) throw new Error(`state.bin has ${sizeBytes ?? "no"} bytes in place of ${stored.sizeBytes}`);
+  if (sizeBytes !== stored.sizeBytes) throw new Error(`state.bin has ${sizeBytes ?? "no"} bytes instead of ${stored.sizeBytes}`);
   for (let number = 0; number < stored.blockCrcs.length; number++) await readBlock(files, path, stored, number);
   return stored;
 }
@@ -182,6 +185,6 @@ async function readBlock(files: Files, path: string, stored: StoredSnapshot, num
   return bytes;
 }
 
-function newestFirst(kept: readonly Kept[]): readonly Kept[] {
-  return [...kept].sort((a, b) => b.meta.index - a.meta.index || b.meta.term - a.meta.term || b.number - a.number);
+function newestFirst(snapshots: readonly SnapshotEntry[]): readonly SnapshotEntry[] {
+  return [...snapshots].sort((a, b) => b.meta.index - a.meta.index || b.meta.term - a.meta.term || b.number - a.number);
 }

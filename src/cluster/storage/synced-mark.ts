@@ -6,10 +6,12 @@ const MARK_BYTES = 16;
 const MAGIC = 0x4b56_4d31; // "KVM1"
 
 /**
- * Remembers, beside the log, up to which batch the log was synced: a number that is written after the sync and is itself
- * not synced. So it is never ahead of the log: when it says more than the log holds, acknowledged batches were lost.
+ * Records the sequence number of the last synced batch in a file next to the log. It is written
+ * after the sync and is not synced itself, so it is never ahead of the log. If it exceeds what the
+ * log holds, acknowledged batches were lost.
  *
- * It outlives the death of the process; a power failure may leave an older number, which then proves less.
+ * It survives a process crash. A power failure may leave an older number, which only weakens the
+ * check.
  */
 export class SyncedMark {
   readonly #file: FileHandle;
@@ -20,20 +22,20 @@ export class SyncedMark {
     this.#file = file;
   }
 
-  /** `sequence` is `undefined` when there is no mark yet or it cannot be read. */
+  /** Opens the mark. `sequence` is `undefined` if the mark is missing or invalid. */
   static async open(path: string): Promise<{ readonly mark: SyncedMark; readonly sequence: number | undefined }> {
-    const file = await open(path, "a+").then(async (made) => {
-      await made.close();
+    const file = await open(path, "a+").then(async (created) => {
+      await created.close();
       return open(path, "r+");
     });
     const { buffer, bytesRead } = await file.read(Buffer.alloc(MARK_BYTES), 0, MARK_BYTES, 0);
-    const whole = bytesRead === MARK_BYTES && buffer.readUInt32BE(0) === MAGIC && buffer.readUInt32BE(12) === crc32(buffer.subarray(0, 12));
-    return { mark: new SyncedMark(file), sequence: whole ? buffer.readUIntBE(4, 6) : undefined };
+    const isValid = bytesRead === MARK_BYTES && buffer.readUInt32BE(0) === MAGIC && buffer.readUInt32BE(12) === crc32(buffer.subarray(0, 12));
+    return { mark: new SyncedMark(file), sequence: isValid ? buffer.readUIntBE(4, 6) : undefined };
   }
 
   /**
-   * The batch with this number has been synced. The mark is written on this thread: it only goes to the page cache, of a disk that has just answered, and that takes
-   * less than waking another thread would.
+   * Records that a batch has been synced. The write is synchronous, because it only reaches the
+   * page cache and is cheaper than a hop to another thread.
    */
   advance(sequence: number): void {
     this.#bytes.writeUInt32BE(MAGIC, 0);
@@ -42,13 +44,15 @@ export class SyncedMark {
     try {
       writeSync(this.#file.fd, this.#bytes, 0, MARK_BYTES, 0);
     } catch {
-      this.#failed = true; // an old mark proves less, and nothing wrong; the log itself will meet the same disk
+      // a stale mark only weakens the check, and the log's own writes will report a disk failure
+      this.#failed = true;
     }
   }
 
   /** Syncs the mark and closes its file. */
   async close(): Promise<void> {
-    if (!this.#failed) await this.#file.sync().catch(() => {}); // a mark that was not synced proves less, and nothing wrong
+    // an unsynced mark only weakens the check
+    if (!this.#failed) await this.#file.sync().catch(() => {});
     await this.#file.close();
   }
 }

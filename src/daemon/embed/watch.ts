@@ -1,4 +1,4 @@
-import { rejectUnknownWatchParams, WatchParameters, parseCommonWatchParams, parseWatchPlan, WatchCore, type WatchEvent } from "../../agent/watch/index.ts";
+import { parseCommonWatchParams, parseWatchPlan, rejectUnknownWatchParams, WatchCore, type WatchEvent, WatchParameters } from "../../agent/watch/index.ts";
 import { type Client, pause, readBlocking } from "../../api/client/index.ts";
 import { unreachable } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";

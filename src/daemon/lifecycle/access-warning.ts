@@ -7,7 +7,7 @@ const UNRESTRICTED =
 const UNIDENTIFIED =
   "This system does not report the owners of connections, so every local user can administer the swarm. Serve the HTTP API only on a unix socket (addresses.http), or enable ACLs.";
 
-/** Returns what the operator of a swarm manager should fix about access to it, if anything. */
+/** Returns a warning about insecure access to a swarm manager, if there is one. */
 export function accessWarning(agent: RunningNode | RunningClient, membership: Membership | undefined): string | undefined {
   const cluster = "state" in agent ? agent.state.swarm.cluster().value : undefined;
   // A cluster that was formed from configuration files has no swarm certificates.

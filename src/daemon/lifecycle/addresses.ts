@@ -1,9 +1,9 @@
 import { createServer, isIP } from "node:net";
 import { formatAddress, parseAddress } from "../../lib/platform/index.ts";
 import type { NetInterface } from "../config/index.ts";
-import { Refusal } from "./refusal.ts";
+import { SwarmRequestError } from "./errors.ts";
 
-/** Where managers take newcomers in, unless told otherwise. */
+/** The default port on which managers accept join requests. */
 export const MANAGER_PORT = "2377";
 
 export interface ManagerAddresses {
@@ -12,65 +12,76 @@ export interface ManagerAddresses {
 }
 
 export interface AddressRequest {
-  /** As `swarm init` and `swarm join` send them: an IP address or a network interface, with or without a port. */
+  /**
+   * An IP address or network interface with an optional port, as sent by `swarm init` and `swarm
+   * join`.
+   */
   readonly listen: string;
   readonly advertise: string;
-  /** IP address that others reach this agent by. */
+  /** This agent's advertised IP address. */
   readonly own: string;
   readonly interfaces: readonly NetInterface[];
 }
 
-/** Settles the addresses of a manager. Throws `Refusal` in Docker's words. */
-export function managerAddresses({ listen, advertise, own, interfaces }: AddressRequest): ManagerAddresses {
-  if (listen === "") throw new Refusal(400, 'invalid ListenAddr "": invalid empty address');
-  const [listenHost, listenPort] = split(listen, MANAGER_PORT);
-  const listenIp = addressOf(listenHost, interfaces);
-  if (listenIp === undefined) throw new Refusal(400, "listen address must be an IP address or network interface (with optional port number)");
-  // The docker command sends 0.0.0.0 by default, which to Docker means all addresses of both versions of IP.
-  const listenFor = (advertised: string): string => joined(isAny(listenIp) && isIP(advertised) === 6 ? "::" : listenIp, listenPort);
-  if (advertise === "") return { listen: listenFor(own), advertise: joined(isAny(listenIp) ? own : listenIp, listenPort) };
-  const [host, port] = split(advertise, listenPort);
-  const ip = addressOf(host, interfaces);
-  if (ip === undefined || isAny(ip)) throw new Refusal(400, "advertise address must be a non-zero IP address or network interface (with optional port number)");
-  return { listen: listenFor(ip), advertise: joined(ip, port) };
+/**
+ * Resolves a manager's listen and advertise addresses. Throws Docker's error if they are invalid.
+ */
+export function resolveManagerAddresses({ listen, advertise, own, interfaces }: AddressRequest): ManagerAddresses {
+  if (listen === "") throw new SwarmRequestError(400, 'invalid ListenAddr "": invalid empty address');
+  const [listenHost, listenPort] = splitManagerAddress(listen, MANAGER_PORT);
+  const listenIp = resolveHostOrInterface(listenHost, interfaces);
+  if (listenIp === undefined) throw new SwarmRequestError(400, "listen address must be an IP address or network interface (with optional port number)");
+  // The Docker CLI sends 0.0.0.0 by default, which Docker treats as all IPv4 and IPv6 addresses.
+  const listenFor = (advertised: string): string => joinHostPort(isUnspecified(listenIp) && isIP(advertised) === 6 ? "::" : listenIp, listenPort);
+  if (advertise === "") return { listen: listenFor(own), advertise: joinHostPort(isUnspecified(listenIp) ? own : listenIp, listenPort) };
+  const [host, port] = splitManagerAddress(advertise, listenPort);
+  const ip = resolveHostOrInterface(host, interfaces);
+  if (ip === undefined || isUnspecified(ip))
+    throw new SwarmRequestError(400, "advertise address must be a non-zero IP address or network interface (with optional port number)");
+  return { listen: listenFor(ip), advertise: joinHostPort(ip, port) };
 }
 
-const LISTEN_FAULTS: Readonly<Record<string, string>> = {
+const LISTEN_ERROR_MESSAGES: Readonly<Record<string, string>> = {
   EADDRINUSE: "address already in use",
   EADDRNOTAVAIL: "cannot assign requested address",
   EACCES: "permission denied",
 };
 
-/** Throws a `Refusal` where a manager could not take newcomers in: better before there is a cluster than after. */
-export function checkFree(listen: string): Promise<void> {
+/**
+ * Rejects with Docker's error if the listen address cannot be bound. Called before the cluster is
+ * created.
+ */
+export function assertCanListen(listen: string): Promise<void> {
   const { host, port } = parseAddress(listen);
   return new Promise((resolve, reject) => {
     const server = createServer();
     server.once("error", (error: NodeJS.ErrnoException) => {
-      const why = LISTEN_FAULTS[error.code ?? ""] ?? error.message;
-      reject(new Refusal(500, `manager stopped: failed to listen on remote API address: listen tcp ${listen}: bind: ${why}`));
+      const reason = LISTEN_ERROR_MESSAGES[error.code ?? ""] ?? error.message;
+      reject(new SwarmRequestError(500, `manager stopped: failed to listen on remote API address: listen tcp ${listen}: bind: ${reason}`));
     });
     server.listen({ host, port }, () => server.close(() => resolve()));
   });
 }
 
-/** Host and port of a text that may lack the port. */
-export function split(address: string, otherwise: string): readonly [string, string] {
+/** Splits an address into host and port, using `defaultPort` if it has none. */
+export function splitManagerAddress(address: string, defaultPort: string): readonly [string, string] {
   const [, inner, plain, port] = /^(?:\[([^\]]+)\]|([^:]*))(?::([^:]*))?$/.exec(address) ?? [];
-  return [inner ?? plain ?? address, port ?? otherwise];
+  return [inner ?? plain ?? address, port ?? defaultPort];
 }
 
-function addressOf(host: string, interfaces: readonly NetInterface[]): string | undefined {
+function resolveHostOrInterface(host: string, interfaces: readonly NetInterface[]): string | undefined {
   if (isIP(host) !== 0) return host;
   const own = interfaces.filter(({ name }) => name === host);
   return (own.find(({ family }) => family === 4) ?? own[0])?.address;
 }
 
-function isAny(ip: string): boolean {
+function isUnspecified(ip: string): boolean {
   return ip === "0.0.0.0" || ip === "::";
 }
 
-/** The port is not looked at: what is no number finds its fault where it is used. */
-function joined(ip: string, port: string): string {
+/**
+ * Joins an IP address and a port. Does not validate the port; an invalid port fails on first use.
+ */
+function joinHostPort(ip: string, port: string): string {
   return `${formatAddress(ip, 0).slice(0, -1)}${port}`;
 }

@@ -4,8 +4,8 @@ import { passBugs } from "../../lib/util/assert.ts";
 import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import { followTables } from "../../orchestrator/index.ts";
 import type { RunningNode } from "../roles/index.ts";
-import { CATCH_UP_POLL_MS, CATCH_UP_TIMEOUT_MS, ENROL_AGAIN_MS } from "./limits.ts";
-import { authorities } from "./node-calls.ts";
+import { ADMISSION_RETRY_MS, CATCH_UP_POLL_MS, CATCH_UP_TIMEOUT_MS } from "./limits.ts";
+import { fetchTrustedCas } from "./node-calls.ts";
 
 export interface AutolockOptions {
   readonly agent: RunningNode;
@@ -16,11 +16,11 @@ export interface AutolockOptions {
   readonly signal: AbortSignal;
 }
 
-/** Keeps a manager's data directory protected by the unlock key that its cluster shows. */
+/** Keeps a manager's data directory protected by the cluster's current unlock key. */
 export class Autolock implements Disposable {
   readonly #options: AutolockOptions;
   readonly #subscription: Disposable;
-  /** While a server replays its log, it passes through keys that the operator has discarded. */
+  /** False during log replay, which passes through keys that the operator has since discarded. */
   #caughtUp = false;
 
   constructor(options: AutolockOptions) {
@@ -33,7 +33,7 @@ export class Autolock implements Disposable {
   /** Starts following the cluster's key. Retries until a leader responds or the agent stops. */
   async follow(): Promise<void> {
     const { clock, signal } = this.#options;
-    while (!signal.aborted && !(await this.sync())) await pause(clock, ENROL_AGAIN_MS, signal);
+    while (!signal.aborted && !(await this.sync())) await pause(clock, ADMISSION_RETRY_MS, signal);
   }
 
   /**
@@ -44,7 +44,7 @@ export class Autolock implements Disposable {
     const { agent, clock, signal } = this.#options;
     try {
       // The index of this read is that of the cluster row, which also holds the unlock key.
-      const { meta } = await authorities(agent.ownBackend, { minIndex: 0, signal });
+      const { meta } = await fetchTrustedCas(agent.ownBackend, { minIndex: 0, signal });
       for (const deadline = clock.now() + CATCH_UP_TIMEOUT_MS; agent.state.lastIndex < meta.index; ) {
         if (signal.aborted || clock.now() > deadline) return false;
         await pause(clock, CATCH_UP_POLL_MS, signal);

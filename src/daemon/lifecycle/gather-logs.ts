@@ -11,7 +11,7 @@ import {
   type TaskRow,
 } from "../../model/index.ts";
 import { LOG_SILENCE_MS, LOG_WAIT_MS } from "./limits.ts";
-import { encodeQuestion } from "./log-event.ts";
+import { encodeLogRequest } from "./log-event.ts";
 
 export interface GatherOptions {
   readonly backend: Backend;
@@ -21,12 +21,13 @@ export interface GatherOptions {
 
 const WRITE = { datacenter: "", token: "" } as const;
 const READ = { ...WRITE, consistency: "default", maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" } as const;
-/** A task that has come no further has written nothing. */
-const SILENT: readonly TaskRow["status"]["state"][] = ["new", "pending", "assigned", "accepted", "preparing", "ready", "rejected"];
+/** Task states in which there is no output yet. */
+const STATES_WITHOUT_OUTPUT: readonly TaskRow["status"]["state"][] = ["new", "pending", "assigned", "accepted", "preparing", "ready", "rejected"];
 
 /**
- * What tasks have written, from all nodes of the cluster, as it comes: the lines of each task are in order. Nodes that do not answer are named, and not waited for.
- * Ends when all others have told everything; with `follow` when the signal is given.
+ * Streams task logs from all nodes as they arrive, in order per task. Unresponsive nodes are
+ * reported and skipped. Ends when all other nodes have finished or, with `follow`, when the signal
+ * aborts.
  */
 export async function* gatherLogs(
   of: LogSource,
@@ -36,26 +37,26 @@ export async function* gatherLogs(
   const session = newSwarmId(random);
   const take = async (begin: boolean): Promise<readonly LogPiece[]> =>
     backend.call("Swarm.TakeLogs", { session, begin, waitMs: begin ? 0 : LOG_WAIT_MS, options: WRITE });
-  const awaited = new AwaitedTasks(wish.follow);
+  const pending = new PendingTasks(wish.follow);
   await take(true);
   for (let first = true; !signal.aborted; first = false) {
-    // Whoever follows a service also wants its later tasks.
-    if ((first || wish.follow) && awaited.add(await tasksOf(backend, of)))
-      await backend.call("Event.Fire", { name: LOGS_EVENT, payload: encodeQuestion({ session, of, wish }), options: WRITE });
+    // Following a service includes tasks that are created later.
+    if ((first || wish.follow) && pending.add(await listTasksWithOutput(backend, of)))
+      await backend.call("Event.Fire", { name: LOGS_EVENT, payload: encodeLogRequest({ session, of, wish }), options: WRITE });
     const { value: nodes } = await backend.call("Swarm.Nodes", { options: READ });
     // A service's history may name nodes that were removed or left behind by a restore. Their
     // output can never be read, so it does not make the service's log incomplete.
-    const lost = awaited.giveUp(nodes).filter(({ id }) => "taskId" in of || nodes.some((node) => node.id === id));
+    const lost = pending.giveUp(nodes).filter(({ id }) => "taskId" in of || nodes.some((node) => node.id === id));
     if (lost.length > 0) yield { kind: "missing", nodes: lost.map(({ id, name }) => ({ id, name })) };
     // Missing nodes are listed when the stream ends, which a follower would never see.
     if (wish.follow) for (const { id, name, taskId } of lost) yield { kind: "fault", taskId, fault: `node ${name || id} is not available` };
-    if (awaited.isOver && !wish.follow) return;
+    if (pending.isOver && !wish.follow) return;
     const began = clock.now();
-    const pieces = await take(false);
-    // Time in which the reader was busy does not count.
-    awaited.waited(clock.now() - began);
-    for (const { taskId, lines, isLast, fault } of pieces) {
-      awaited.heard(taskId, isLast);
+    const chunks = await take(false);
+    // Time spent by the consumer does not count toward the timeout.
+    pending.recordWait(clock.now() - began);
+    for (const { taskId, lines, isLast, fault } of chunks) {
+      pending.recordOutput(taskId, isLast);
       if (lines.length > 0) yield { kind: "lines", taskId, lines };
       if (fault !== "") yield { kind: "fault", taskId, fault };
     }
@@ -69,18 +70,18 @@ interface LostNode {
   readonly taskId: string;
 }
 
-interface Awaited {
+interface PendingTask {
   readonly nodeId: string;
   silentMs: number;
   wasHeard: boolean;
 }
 
-/** Tasks of which something is still to come. */
-class AwaitedTasks {
+/** Tracks the tasks whose output is still expected. */
+class PendingTasks {
   readonly #follow: boolean;
   readonly #known = new Set<string>();
-  readonly #open = new Map<string, Awaited>();
-  /** Nodes that were named already. */
+  readonly #open = new Map<string, PendingTask>();
+  /** Nodes that have already been reported as missing. */
   readonly #lost = new Set<string>();
 
   constructor(follow: boolean) {
@@ -91,7 +92,7 @@ class AwaitedTasks {
     return this.#open.size === 0;
   }
 
-  /** Whether there are new ones among them. */
+  /** Adds tasks and returns whether any were new. */
   add(tasks: readonly TaskRow[]): boolean {
     const fresh = tasks.filter(({ id }) => !this.#known.has(id));
     for (const { id, nodeId } of fresh) {
@@ -101,7 +102,7 @@ class AwaitedTasks {
     return fresh.length > 0;
   }
 
-  heard(taskId: string, isLast: boolean): void {
+  recordOutput(taskId: string, isLast: boolean): void {
     const task = this.#open.get(taskId);
     if (task === undefined) return;
     task.silentMs = 0;
@@ -109,12 +110,15 @@ class AwaitedTasks {
     if (isLast) this.#open.delete(taskId);
   }
 
-  waited(ms: number): void {
-    // A task that is followed may be silent for as long as it likes.
+  recordWait(ms: number): void {
+    // A followed task may stay idle indefinitely once its node has responded.
     for (const task of this.#open.values()) if (!this.#follow || !task.wasHeard) task.silentMs += ms;
   }
 
-  /** Waits no longer for tasks of nodes that are down, gone or silent for too long. Gives those nodes, each once. */
+  /**
+   * Stops waiting for tasks on nodes that are down, removed or timed out. Returns each such node
+   * once.
+   */
   giveUp(nodes: readonly NodeRow[]): readonly LostNode[] {
     const lost: LostNode[] = [];
     for (const [taskId, { nodeId, silentMs }] of this.#open) {
@@ -129,7 +133,9 @@ class AwaitedTasks {
   }
 }
 
-async function tasksOf(backend: Backend, of: LogSource): Promise<readonly TaskRow[]> {
+async function listTasksWithOutput(backend: Backend, of: LogSource): Promise<readonly TaskRow[]> {
   const { value } = await backend.call("Swarm.Tasks", { options: READ });
-  return value.filter((task) => ("taskId" in of ? task.id === of.taskId : task.serviceId === of.serviceId) && !SILENT.includes(task.status.state));
+  return value.filter(
+    (task) => ("taskId" in of ? task.id === of.taskId : task.serviceId === of.serviceId) && !STATES_WITHOUT_OUTPUT.includes(task.status.state),
+  );
 }

@@ -1,16 +1,16 @@
 import type { NodeAccess, NodeRole } from "../../model/index.ts";
 
-/** What a newcomer is given when its secret was good. */
+/** The response to a join request with a valid secret. */
 export interface JoinGrant {
   readonly nodeId: string;
   readonly role: NodeRole;
   readonly datacenter: string;
-  /** Gossip addresses of servers. */
+  /** The servers' gossip addresses. */
   readonly servers: readonly string[];
-  /** Base64; empty where gossip is not encrypted. */
+  /** The Base64 gossip key, or empty if gossip is not encrypted. */
   readonly gossipKey: string;
-  /** The certificate that was asked for, and whom to believe, as PEM. Absent where agents speak plainly to each other. */
+  /** The signed certificate and the CAs to trust, in PEM format. Absent if agents use plaintext. */
   readonly signed?: { readonly certificate: string; readonly authorities: readonly string[] } | undefined;
-  /** Absent where the cluster has no access control. */
+  /** Absent if the cluster has no ACLs. */
   readonly access?: NodeAccess | undefined;
 }

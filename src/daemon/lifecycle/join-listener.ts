@@ -1,38 +1,44 @@
 import type { IncomingMessage } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { Socket } from "node:net";
-import { issue, sign } from "../../lib/pki/index.ts";
+import { issueCertificate, signCsr } from "../../lib/pki/index.ts";
 import { type Logger, type Platform, parseAddress } from "../../lib/platform/index.ts";
 import { passBugs } from "../../lib/util/assert.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
 import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import { type Admission, agentAuthorityOf, type ClusterRow } from "../../model/index.ts";
 import { followTables } from "../../orchestrator/index.ts";
-import { certificateOf, issuedBy, type RunningNode, SWARM_DOMAIN, shownIn } from "../roles/index.ts";
+import { buildIssueRequest, getIssuanceSettings, type RunningNode, SWARM_DOMAIN, toSignedCertificate } from "../roles/index.ts";
 import type { JoinGrant } from "./join-grant.ts";
-import { CERTIFICATE_DAYS, maxAdmissionBytes, REQUEST_MS } from "./limits.ts";
-import { serversIn } from "./servers.ts";
+import { CERTIFICATE_DAYS, JOIN_REQUEST_TIMEOUT_MS, MAX_JOIN_REQUEST_BYTES } from "./limits.ts";
+import { getLiveServerAddresses } from "./servers.ts";
 
 export interface JoinListenerOptions {
   readonly agent: RunningNode;
   readonly nodeId: string;
-  /** `ip:port` to listen at, and how others reach it. */
+  /** The listen and advertise addresses, as `ip:port`. */
   readonly listen: string;
   readonly advertise: string;
   readonly platform: Platform;
-  /** Whether nodes of this cluster speak TLS with certificates that it gives them. */
+  /** Returns whether nodes use TLS with cluster-issued certificates. */
   readonly secured: () => boolean;
-  /** Ends the wait for the cluster's authority. */
+  /** Cancels the wait for the cluster's CA. */
   readonly signal: AbortSignal;
 }
 
 const WRITE = { datacenter: "", token: "" } as const;
 const DAY_MS = 86_400_000;
-/** Newcomers show no certificate. Without this Node would read all public authorities, for 40 ms. */
-const NO_AUTHORITIES = { ca: [] };
+/**
+ * Joining nodes present no certificate. An empty list keeps Node from loading the public CAs, which
+ * takes 40 ms.
+ */
+const NO_CAS = { ca: [] };
 
-/** Takes new nodes in, if it can: a manager without this port is one all the same. */
-export async function takeNewNodes(options: JoinListenerOptions, logger: Logger): Promise<AsyncDisposable | undefined> {
+/**
+ * Starts the join listener. On failure, logs a warning and returns `undefined`, since a manager
+ * also works without it.
+ */
+export async function startJoinListener(options: JoinListenerOptions, logger: Logger): Promise<AsyncDisposable | undefined> {
   try {
     const listener = await listen(options);
     logger.info("Accepting new nodes", { address: options.listen });
@@ -44,19 +50,22 @@ export async function takeNewNodes(options: JoinListenerOptions, logger: Logger)
   }
 }
 
-/** Shows new nodes by TLS which authority the cluster has, and lets the leader look at their secret. Rejects with `unavailable`. */
+/**
+ * Listens for join requests over TLS, presenting the cluster's CA, and has the leader validate
+ * their secrets. Rejects with `unavailable`.
+ */
 async function listen(options: JoinListenerOptions): Promise<AsyncDisposable> {
   const { agent, signal } = options;
-  const cluster = await clusterOf(agent, signal);
-  const server = createServer(NO_AUTHORITIES, (request, response) => {
-    answer(options, request)
+  const cluster = await waitForCluster(agent, signal);
+  const server = createServer(NO_CAS, (request, response) => {
+    handleJoinRequest(options, request)
       .catch((error: unknown) => ({ code: error instanceof KvorumError ? error.code : "internal", message: messageOf(error) }))
       .then((body) => response.writeHead("nodeId" in body ? 200 : 403, { "Content-Type": "application/json" }).end(JSON.stringify(body)))
       .catch(() => response.destroy());
   });
-  server.requestTimeout = REQUEST_MS;
-  beforeHandshake(server, certifier(options, cluster, server));
-  await listening(server, options.listen);
+  server.requestTimeout = JOIN_REQUEST_TIMEOUT_MS;
+  beforeHandshake(server, createCertificateRefresher(options, cluster, server));
+  await bindServer(server, options.listen);
   return {
     [Symbol.asyncDispose]: () =>
       new Promise((resolve) => {
@@ -66,7 +75,10 @@ async function listen(options: JoinListenerOptions): Promise<AsyncDisposable> {
   };
 }
 
-/** Each connection waits for `prepare`, and is closed when that fails. */
+/**
+ * Delays each connection's handshake until `prepare` resolves, and closes the connection if it
+ * rejects.
+ */
 function beforeHandshake(server: Server, prepare: () => Promise<void>): void {
   const accept = server.listeners("connection");
   server.removeAllListeners("connection");
@@ -85,10 +97,13 @@ function beforeHandshake(server: Server, prepare: () => Promise<void>): void {
   });
 }
 
-/** A new manager copies the store first, and with it the cluster's row. Rejects with `unavailable` when the signal is given before. */
-function clusterOf({ state }: RunningNode, signal: AbortSignal): Promise<ClusterRow> {
-  const there = state.swarm.view().cluster;
-  if (there !== undefined) return Promise.resolve(there);
+/**
+ * Waits for the cluster row, which a new manager must first replicate. Rejects with `unavailable`
+ * if the signal aborts.
+ */
+function waitForCluster({ state }: RunningNode, signal: AbortSignal): Promise<ClusterRow> {
+  const existing = state.swarm.view().cluster;
+  if (existing !== undefined) return Promise.resolve(existing);
   return new Promise((resolve, reject) => {
     const end = (): void => {
       following[Symbol.dispose]();
@@ -110,10 +125,10 @@ interface Credentials {
 }
 
 /**
- * Gives a function that makes sure the server has a certificate of the cluster's present authority, with half of its life ahead. A manager that nobody joins
- * through never issues one.
+ * Returns a function that ensures the listener has a certificate from the current CA with at least
+ * half its lifetime left. Certificates are issued lazily, on the first connection.
  */
-function certifier(options: JoinListenerOptions, first: ClusterRow, server: Server): () => Promise<void> {
+function createCertificateRefresher(options: JoinListenerOptions, first: ClusterRow, server: Server): () => Promise<void> {
   const { agent, platform } = options;
   let issued: { readonly authority: string; readonly renewAt: number; readonly credentials: Promise<Credentials> } | undefined;
   let inUse: Credentials | undefined;
@@ -121,21 +136,25 @@ function certifier(options: JoinListenerOptions, first: ClusterRow, server: Serv
     const cluster = agent.state.swarm.view().cluster ?? first;
     const now = platform.clock.wall();
     if (issued?.authority !== cluster.authority.certificate || now >= issued.renewAt)
-      issued = { authority: cluster.authority.certificate, renewAt: now + (CERTIFICATE_DAYS / 2) * DAY_MS, credentials: credentials(options, cluster) };
+      issued = {
+        authority: cluster.authority.certificate,
+        renewAt: now + (CERTIFICATE_DAYS / 2) * DAY_MS,
+        credentials: issueListenerCredentials(options, cluster),
+      };
     try {
       const present = await issued.credentials;
-      if (present !== inUse) server.setSecureContext({ ...present, ...NO_AUTHORITIES });
+      if (present !== inUse) server.setSecureContext({ ...present, ...NO_CAS });
       inUse = present;
     } catch (error) {
       issued = undefined;
-      platform.log.logger.named("swarm").warn("Cannot issue the certificate for nodes that join", { error: messageOf(error) });
+      platform.log.logger.named("swarm").warn("Failed to issue the join listener's certificate", { error: messageOf(error) });
       throw error;
     }
   };
 }
 
-async function credentials({ nodeId, advertise, platform }: JoinListenerOptions, { id, authority }: ClusterRow): Promise<Credentials> {
-  const { certificate, key } = await issue(authority, {
+async function issueListenerCredentials({ nodeId, advertise, platform }: JoinListenerOptions, { id, authority }: ClusterRow): Promise<Credentials> {
+  const { certificate, key } = await issueCertificate(authority, {
     subject: { commonName: nodeId, unit: "swarm-manager", organization: id },
     addresses: [advertise.slice(0, advertise.lastIndexOf(":")).replace(/^\[|\]$/g, ""), "swarm-manager"],
     now: platform.clock.wall(),
@@ -144,7 +163,7 @@ async function credentials({ nodeId, advertise, platform }: JoinListenerOptions,
   return { key, cert: certificate + authority.certificate };
 }
 
-function listening(server: Server, listen: string): Promise<void> {
+function bindServer(server: Server, listen: string): Promise<void> {
   const { host, port } = parseAddress(listen);
   return new Promise((resolve, reject) => {
     server.once("error", (error) => reject(new KvorumError("unavailable", `Cannot listen on ${listen}: ${messageOf(error)}`, { cause: error })));
@@ -152,25 +171,25 @@ function listening(server: Server, listen: string): Promise<void> {
   });
 }
 
-async function answer(options: JoinListenerOptions, request: IncomingMessage): Promise<JoinGrant> {
+async function handleJoinRequest(options: JoinListenerOptions, request: IncomingMessage): Promise<JoinGrant> {
   const { agent } = options;
-  const given = JSON.parse(await textOf(request)) as Readonly<Record<string, unknown>>;
-  const admission = admissionOf(given);
+  const body = JSON.parse(await readBody(request)) as Readonly<Record<string, unknown>>;
+  const admission = parseAdmission(body);
   const { nodeId, role, datacenter, access } = await agent.ownBackend.call("Swarm.Admit", { admission, options: WRITE });
   const { lan } = agent.pools ?? {};
   return {
     nodeId,
     role,
     datacenter,
-    servers: serversIn(lan?.members() ?? []),
+    servers: getLiveServerAddresses(lan?.members() ?? []),
     gossipKey: lan?.primaryKey ?? "",
     access,
-    signed: await signedFor(options, given["certificateRequest"], { role, agentId: admission.agentId }),
+    signed: await signJoinCertificate(options, body["certificateRequest"], { role, agentId: admission.agentId }),
   };
 }
 
-/** An older agent asks for no certificate. */
-async function signedFor(
+/** Signs the joining node's certificate request. Older agents do not send one. */
+async function signJoinCertificate(
   { agent, platform, secured }: JoinListenerOptions,
   request: unknown,
   { role, agentId }: Pick<JoinGrant, "role"> & Pick<Admission, "agentId">,
@@ -178,13 +197,16 @@ async function signedFor(
   const { cluster } = agent.state.swarm.view();
   if (!secured() || typeof request !== "string" || cluster === undefined) return undefined;
   const { datacenter } = agent;
-  const about = certificateOf({ agentId, role, ...issuedBy(cluster), datacenter, domain: SWARM_DOMAIN, now: platform.clock.wall() });
-  return shownIn(cluster, await sign(agentAuthorityOf(cluster), request, about));
+  const fields = buildIssueRequest({ agentId, role, ...getIssuanceSettings(cluster), datacenter, domain: SWARM_DOMAIN, now: platform.clock.wall() });
+  return toSignedCertificate(cluster, await signCsr(agentAuthorityOf(cluster), request, fields));
 }
 
-/** Takes over texts only, and no empty secret: that is for members, and this listener is for newcomers. */
-function admissionOf(given: Readonly<Record<string, unknown>>): Admission {
-  const field = (name: keyof Admission): string => String(given[name] ?? "");
+/**
+ * Parses a join request, coercing its fields to strings. Rejects an empty secret, which only
+ * existing members may use.
+ */
+function parseAdmission(body: Readonly<Record<string, unknown>>): Admission {
+  const field = (name: keyof Admission): string => String(body[name] ?? "");
   if (field("secret") === "") throw new KvorumError("permission-denied", "A valid join token is necessary to join this cluster");
   const availability = field("availability");
   return {
@@ -197,7 +219,7 @@ function admissionOf(given: Readonly<Record<string, unknown>>): Admission {
   };
 }
 
-async function textOf(request: IncomingMessage): Promise<string> {
-  const body = await collectBytes(request, maxAdmissionBytes, () => new KvorumError("too-large", "The request is too large"));
+async function readBody(request: IncomingMessage): Promise<string> {
+  const body = await collectBytes(request, MAX_JOIN_REQUEST_BYTES, () => new KvorumError("too-large", "The request is too large"));
   return body.toString("utf8");
 }

@@ -1,42 +1,59 @@
-/** Largest response to a join request. It holds a few certificates, keys and addresses. */
+/** Maximum size of a join response, which holds a few certificates, keys and addresses. */
 export const MAX_JOIN_RESPONSE_BYTES = 4 * 1024 * 1024;
-/** How long an agent waits before it asks its servers again to be taken for a node. */
-export const ENROL_AGAIN_MS = 500;
-/** A server that has not heard its leader for so long is not asked what there is to do. */
+/** Retry delay after a failed admission request. */
+export const ADMISSION_RETRY_MS = 500;
+/** Maximum staleness of a server that serves a node's assignments. */
 export const FOLLOW_STALE_MS = 10_000;
-/** The same where the swarm has refused it: only a command changes that. */
-export const REFUSED_AGAIN_MS = 10_000;
-/** How long `swarm init` and `swarm join` wait for the node to be one. Docker's 20 s. */
-export const ADMISSION_MS = 20_000;
-/** How long they then wait until the cluster knows what the node is. An engine that is away tells nobody. */
-export const DESCRIPTION_MS = 5_000;
-/** Life of a manager's certificate, renewed after half of it. Swarm's 90 days. */
+/** Retry delay after the swarm has rejected the node, which only an operator can fix. */
+export const REJECTED_RETRY_MS = 10_000;
+/** How long `swarm init` and `swarm join` wait for the node to be admitted. Matches Docker. */
+export const ADMISSION_TIMEOUT_MS = 20_000;
+/**
+ * How long they then wait for the node's description to be reported, which never happens if the
+ * engine is down.
+ */
+export const DESCRIPTION_TIMEOUT_MS = 5_000;
+/** Lifetime of the join listener's certificate, which is renewed halfway through. Matches Swarm. */
 export const CERTIFICATE_DAYS = 90;
-/** What a newcomer tells of itself fits in a few hundred bytes. */
-export const maxAdmissionBytes = 16_384;
-/** How long a newcomer may take to say it, and how long it waits for the answer. */
-export const REQUEST_MS = 10_000;
-/** Changes of a node's place that may wait for the one under way: each takes seconds, and more than a few come from a script gone wild. */
-export const maxWaitingChanges = 10;
-/** A node that says nothing for so long is named as missing by whoever reads the output of its tasks. An event reaches all nodes within a second. */
+/** Maximum size of a join request, which is typically a few hundred bytes. */
+export const MAX_JOIN_REQUEST_BYTES = 16_384;
+/** Timeout for sending a join request and for receiving its response. */
+export const JOIN_REQUEST_TIMEOUT_MS = 10_000;
+/**
+ * Maximum number of queued membership changes. Each takes seconds, so more than a few indicate a
+ * runaway script.
+ */
+export const MAX_QUEUED_MEMBERSHIP_CHANGES = 10;
+/**
+ * A node that sends no logs for this long is reported as missing. A gossip event reaches all nodes
+ * within a second.
+ */
 export const LOG_SILENCE_MS = 5_000;
-/** How long a reader's question for more output waits on the leader. */
+/** How long a reader's poll for more logs blocks on the leader. */
 export const LOG_WAIT_MS = 1_000;
-/** Output travels in pieces of this size. */
-export const LOG_PIECE_BYTES = 64 * 1024;
-/** While it follows a task, a node looks so often whether anybody still reads. */
-export const LOG_LOOK_MS = 15_000;
-/** A call that waits for the last answers of a task ends well before calls between agents do. */
-export const RETIRE_PIECE_MS = 10_000;
-/** Addresses in an answer to a container over UDP: as many as fit. Consul's limit of three is for old resolvers elsewhere. */
-export const CONTAINER_ANSWERS = 100;
-/** How long a node that leaves waits for its tasks to run elsewhere: an image may have to be fetched there, but a leave that takes minutes would look stuck. */
+/** Size of the chunks in which logs are sent. */
+export const LOG_CHUNK_BYTES = 64 * 1024;
+/** Interval at which a node that follows a task checks whether the reader is still there. */
+export const LOG_READER_CHECK_MS = 15_000;
+/** Maximum wait of one call that drains a task's requests. It is well below the RPC timeout. */
+export const RETIRE_CALL_WAIT_MS = 10_000;
+/**
+ * Maximum number of addresses in a UDP DNS response to a container, effectively as many as fit.
+ * Consul's limit of three exists for old resolvers.
+ */
+export const CONTAINER_DNS_ANSWER_LIMIT = 100;
+/**
+ * How long a leaving node waits for its tasks to run elsewhere. That may need an image pull, but a
+ * leave that takes minutes would look stuck.
+ */
 export const HAND_OVER_MS = 10_000;
-/** And how often it looks. */
-export const HAND_OVER_LOOK_MS = 20;
+/** Poll interval during that wait. */
+export const HAND_OVER_POLL_MS = 20;
 /** How long a stopping agent waits for the leader to record the stop. There may be no leader. */
 export const STOP_ANNOUNCEMENT_MS = 3_000;
 /** How long a request about the unlock key waits for this manager to catch up with the leader. */
 export const CATCH_UP_TIMEOUT_MS = 10_000;
-/** A follower usually learns of a commit within a few milliseconds. */
+/**
+ * Poll interval while catching up. A follower usually learns of a commit within a few milliseconds.
+ */
 export const CATCH_UP_POLL_MS = 10;

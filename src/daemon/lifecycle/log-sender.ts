@@ -3,8 +3,8 @@ import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
 import { messageOf } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/later.ts";
 import { type Backend, LOGS_EVENT, type LogLine, type LogPiece } from "../../model/index.ts";
-import { LOG_LOOK_MS, LOG_PIECE_BYTES } from "./limits.ts";
-import { decodeQuestion } from "./log-event.ts";
+import { LOG_CHUNK_BYTES, LOG_READER_CHECK_MS } from "./limits.ts";
+import { decodeLogRequest } from "./log-event.ts";
 
 const WRITE = { datacenter: "", token: "" } as const;
 
@@ -17,67 +17,73 @@ export interface LogSenderOptions {
   readonly signal: AbortSignal;
 }
 
-/** Tells what the tasks of this node have written to whoever in the cluster asks for it. */
+/** Sends the logs of this node's tasks to the readers that request them. */
 export class LogSender {
-  readonly #with: LogSenderOptions;
-  /** `session task` of what is being told: a question that is asked again is for tasks that have come since. */
-  readonly #told = new Set<string>();
+  readonly #options: LogSenderOptions;
+  /**
+   * The active streams, keyed by session and task ID. A repeated request starts streams only for
+   * new tasks.
+   */
+  readonly #activeStreams = new Set<string>();
 
   constructor(options: LogSenderOptions) {
-    this.#with = options;
+    this.#options = options;
   }
 
-  /** Takes an event of the LAN pool. */
+  /** Handles a LAN pool event. */
   receive({ name, payload }: { readonly name: string; readonly payload: Uint8Array }): void {
-    const question = name === LOGS_EVENT ? decodeQuestion(payload) : undefined;
-    if (question === undefined) return;
-    const { runner, signal, logger } = this.#with;
+    const logRequest = name === LOGS_EVENT ? decodeLogRequest(payload) : undefined;
+    if (logRequest === undefined) return;
+    const { runner, signal, logger } = this.#options;
     const end = new AbortController();
     const stop = (): void => end.abort();
     signal.addEventListener("abort", stop, { once: true });
-    const telling = runner.logs(question.of, question.wish, end.signal).map(async (output) => {
-      const key = `${question.session} ${output.taskId}`;
-      if (this.#told.has(key)) return;
-      this.#told.add(key);
+    const streams = runner.logs(logRequest.of, logRequest.wish, end.signal).map(async (output) => {
+      const key = `${logRequest.session} ${output.taskId}`;
+      if (this.#activeStreams.has(key)) return;
+      this.#activeStreams.add(key);
       try {
-        await this.#tell(question.session, output);
+        await this.#sendOutput(logRequest.session, output);
       } catch (error) {
-        logger.debug("Nobody takes the output of a task", { task: output.taskId, error: messageOf(error) });
+        logger.debug("Failed to send task logs", { task: output.taskId, error: messageOf(error) });
       } finally {
-        this.#told.delete(key);
+        this.#activeStreams.delete(key);
       }
     });
-    void this.#watch(question.session, end);
-    void Promise.all(telling).finally(() => {
+    void this.#watchReader(logRequest.session, end);
+    void Promise.all(streams).finally(() => {
       end.abort();
       signal.removeEventListener("abort", stop);
     });
   }
 
-  /** Ends what is told when nobody reads it any more: a task that writes nothing would never find out. */
-  async #watch(session: string, end: AbortController): Promise<void> {
-    const { clock, backend, nodeId } = this.#with;
+  /**
+   * Polls the leader and aborts once the reader is gone. An idle task would otherwise never notice.
+   */
+  async #watchReader(session: string, end: AbortController): Promise<void> {
+    const { clock, backend, nodeId } = this.#options;
     for (;;) {
-      await pause(clock, LOG_LOOK_MS, end.signal);
+      await pause(clock, LOG_READER_CHECK_MS, end.signal);
       if (end.signal.aborted) return;
       const request = { nodeId, session, pieces: [], options: WRITE };
-      const { isWanted } = await asPromise(() => backend.call("Swarm.TellLogs", request)).catch(() => ({ isWanted: true })); // nobody knows: next time
+      // unknown, so check again next time
+      const { isWanted } = await asPromise(() => backend.call("Swarm.TellLogs", request)).catch(() => ({ isWanted: true }));
       if (!isWanted) end.abort();
     }
   }
 
-  async #tell(session: string, { taskId, lines }: TaskOutput): Promise<void> {
-    const { backend, nodeId } = this.#with;
-    const send = async (piece: Pick<LogPiece, "lines" | "isLast" | "fault">): Promise<boolean> => {
-      const request = { nodeId, session, pieces: [{ taskId, ...piece }], options: WRITE };
+  async #sendOutput(session: string, { taskId, lines }: TaskOutput): Promise<void> {
+    const { backend, nodeId } = this.#options;
+    const send = async (chunk: Pick<LogPiece, "lines" | "isLast" | "fault">): Promise<boolean> => {
+      const request = { nodeId, session, pieces: [{ taskId, ...chunk }], options: WRITE };
       return (await backend.call("Swarm.TellLogs", request)).isWanted;
     };
-    // At once, so that nobody takes this node for dead while it looks.
+    // Respond immediately, so that this node is not reported as missing while it reads the logs.
     if (!(await send({ lines: [], isLast: false, fault: "" }))) return;
     let fault = "";
     try {
-      for await (const some of lines) {
-        for (const part of parts(some)) if (!(await send({ lines: part, isLast: false, fault: "" }))) return;
+      for await (const batch of lines) {
+        for (const part of splitIntoChunks(batch)) if (!(await send({ lines: part, isLast: false, fault: "" }))) return;
       }
     } catch (error) {
       fault = messageOf(error);
@@ -86,12 +92,12 @@ export class LogSender {
   }
 }
 
-/** So many lines at a time as fit into a piece; a longer line goes alone. */
-function* parts(lines: readonly LogLine[]): Generator<readonly LogLine[]> {
+/** Splits lines into chunks of at most `LOG_CHUNK_BYTES`. A longer line gets its own chunk. */
+function* splitIntoChunks(lines: readonly LogLine[]): Generator<readonly LogLine[]> {
   let begin = 0;
   let bytes = 0;
   for (const [at, { text }] of lines.entries()) {
-    if (at > begin && bytes + text.length > LOG_PIECE_BYTES) {
+    if (at > begin && bytes + text.length > LOG_CHUNK_BYTES) {
       yield lines.slice(begin, at);
       begin = at;
       bytes = 0;

@@ -5,56 +5,70 @@ import { SerialQueue } from "../../lib/util/serial-queue.ts";
 import type { Admission, NodeAccess, NodeRole } from "../../model/index.ts";
 import type { ClusterOptions } from "../../orchestrator/index.ts";
 import type { AgentIdentity } from "../roles/index.ts";
-import { maxWaitingChanges } from "./limits.ts";
+import { MAX_QUEUED_MEMBERSHIP_CHANGES } from "./limits.ts";
 
-/** What commands made of this agent: the swarm it is in, and how it comes back into it. */
+/** The persisted result of `swarm init` or `swarm join`: the agent's swarm and how to rejoin it. */
 export interface Membership {
   readonly role: NodeRole;
   readonly nodeId: string;
   readonly datacenter: string;
-  /** It began the cluster, and nobody has confirmed yet that there is one. */
+  /** Whether this node must bootstrap the cluster, which has not been confirmed to exist yet. */
   readonly founds: boolean;
-  /** What that cluster begins with. */
+  /** The initial settings of the cluster to bootstrap. */
   readonly founding?: ClusterOptions | undefined;
-  /** Gossip addresses of servers. */
+  /** The servers' gossip addresses. */
   readonly servers: readonly string[];
-  /** Base64; empty where gossip is not encrypted. */
+  /** The Base64 gossip key, or empty if gossip is not encrypted. */
   readonly gossipKey: string;
-  /** Its certificate from the cluster; `undefined` in a cluster that began before there were any: its nodes speak plainly. */
+  /**
+   * The node's cluster-issued certificate; `undefined` in older clusters, whose nodes use
+   * plaintext.
+   */
   readonly identity?: AgentIdentity | undefined;
-  /** Its access token from the cluster; `undefined` where the cluster gave none. That of a founder, until it has one of its own, may do everything. */
+  /**
+   * The node's cluster-issued ACL token, if any. The bootstrap node holds the management token
+   * until it has its own.
+   */
   readonly access?: NodeAccess | undefined;
-  /** `ip:port` where newcomers are taken in, once this node is a manager, and what others are told of it. */
+  /**
+   * The listen and advertise addresses (`ip:port`) for join requests, used while this node is a
+   * manager.
+   */
   readonly listen: string;
   readonly advertise: string;
   readonly availability: Admission["availability"];
 }
 
 /**
- * Why an agent is what it is. `configured`: by its files and flags. `alone`: it left by a command, and is in no swarm until it is told to, or until it is started
- * anew with files and flags that say otherwise. `locked`: its data directory waits for the unlock key, and it is in no cluster until then.
+ * What determines an agent's membership. \n`configured`: its configuration files and flags.
+ * \n`alone`: it ran `swarm leave`, and is in no swarm until it joins one or restarts with a
+ * configuration that does. \n`locked`: its data directory awaits the unlock key, and it is in no
+ * cluster until then.
  */
 export type MembershipState = "configured" | "alone" | "locked" | Membership;
 
 const FILE = "swarm.json";
 const CLUSTER_FILES = [FILE, "acl-tokens.json", "serf/local.keyring", "serf/remote.keyring"];
 
-/** The membership kept in a data directory. */
+/** Persists the membership in the data directory. */
 export class MembershipFile {
   readonly #files: Files;
-  readonly #folder: string;
-  /** The node's id, its certificate and its token may all be news at the same time. */
-  readonly #writes = new SerialQueue(maxWaitingChanges);
+  readonly #dataDir: string;
+  /** Serializes writes, since the node ID, certificate and token can change concurrently. */
+  readonly #writes = new SerialQueue(MAX_QUEUED_MEMBERSHIP_CHANGES);
 
-  /** An empty `folder`: nothing is kept. */
-  constructor(files: Files, folder: string) {
+  /** If `dataDir` is empty, nothing is persisted. */
+  constructor(files: Files, dataDir: string) {
     this.#files = files;
-    this.#folder = folder;
+    this.#dataDir = dataDir;
   }
 
-  /** `undefined`: no command has made this agent a member. Rejects with `corrupt` and `disk`. */
+  /**
+   * Returns the membership, or `undefined` if the agent has not created or joined a swarm. Rejects
+   * with `corrupt` or `disk`.
+   */
   async read(): Promise<Membership | undefined> {
-    if (this.#folder === "") return undefined;
+    if (this.#dataDir === "") return undefined;
     const text = (await this.#files.read(this.#path))?.toString("utf8");
     if (text === undefined) return undefined;
     try {
@@ -65,49 +79,49 @@ export class MembershipFile {
   }
 
   async write(membership: Membership): Promise<void> {
-    if (this.#folder === "") return;
+    if (this.#dataDir === "") return;
     await this.#writes.run(async () => {
-      await this.#files.makeFolder(this.#folder);
+      await this.#files.makeFolder(this.#dataDir);
       await this.#files.replace(this.#path, Buffer.from(`${JSON.stringify(membership, undefined, 2)}\n`));
     });
   }
 
   /** Reads the files that joining a cluster overwrites. The returned function puts them back. */
   async checkpoint(): Promise<() => Promise<void>> {
-    if (this.#folder === "") return async () => undefined;
-    const hadStore = (await this.#files.list(join(this.#folder, "raft"))).length > 0;
-    const paths = CLUSTER_FILES.map((name) => join(this.#folder, name));
+    if (this.#dataDir === "") return async () => undefined;
+    const hadStore = (await this.#files.list(join(this.#dataDir, "raft"))).length > 0;
+    const paths = CLUSTER_FILES.map((name) => join(this.#dataDir, name));
     const saved = await Promise.all(paths.map(async (path) => ({ path, content: await this.#files.read(path) })));
     return () =>
       this.#writes.run(async () => {
         for (const { path, content } of saved) await (content === undefined ? this.#files.remove(path) : this.#files.replace(path, content));
-        if (!hadStore) await this.forgetStore();
+        if (!hadStore) await this.deleteRaftData();
       });
   }
 
-  /** Takes away what this agent had of its cluster. What is its own (its id, its services and checks) stays. */
-  async forget(): Promise<void> {
-    await this.forgetStore();
-    await this.forgetTokens();
+  /** Deletes the agent's cluster state. Its node ID, services and checks are kept. */
+  async deleteClusterState(): Promise<void> {
+    await this.deleteRaftData();
+    await this.deleteTokens();
     await this.#remove("serf");
     await this.#remove(FILE);
   }
 
-  /** Takes away access tokens that the agent was given while it ran: no other cluster knows them. */
-  forgetTokens(): Promise<void> {
+  /** Deletes the ACL tokens that were set at runtime, which no other cluster would accept. */
+  deleteTokens(): Promise<void> {
     return this.#remove("acl-tokens.json");
   }
 
-  /** Takes away the copy of the store that a server has. */
-  forgetStore(): Promise<void> {
+  /** Deletes a server's Raft data. */
+  deleteRaftData(): Promise<void> {
     return this.#remove("raft");
   }
 
   async #remove(name: string): Promise<void> {
-    if (this.#folder !== "") await this.#files.remove(join(this.#folder, name));
+    if (this.#dataDir !== "") await this.#files.remove(join(this.#dataDir, name));
   }
 
   get #path(): string {
-    return join(this.#folder, FILE);
+    return join(this.#dataDir, FILE);
   }
 }

@@ -1,15 +1,15 @@
 import type { Clock } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Admitted } from "../../model/index.ts";
-import { ADMISSION_MS } from "./limits.ts";
+import { ADMISSION_TIMEOUT_MS } from "./limits.ts";
 
-/** Whether the cluster knows this agent as a node, and who waits for that. */
+/** Tracks whether the cluster has admitted this agent as a node, and lets callers wait for that. */
 export class NodeAdmission {
   readonly #clock: Clock;
-  /** `undefined` tells that it never will be one. */
+  /** Waiters receive `undefined` if the agent stops first. */
   readonly #waiting = new Set<(admitted: Admitted | undefined) => void>();
   #admitted: Admitted | undefined;
-  #refused = "";
+  #rejection = "";
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -19,35 +19,38 @@ export class NodeAdmission {
     return this.#admitted;
   }
 
-  /** Why the cluster does not want it; empty where it does, or has not said. */
-  get refused(): string {
-    return this.#refused;
+  /** The reason why the cluster rejected the node, or empty if it has not. */
+  get rejection(): string {
+    return this.#rejection;
   }
 
-  /** The agent is another one, and has to ask. */
+  /** Clears the state after an agent restart, which requires a new admission. */
   reset(): void {
     this.#admitted = undefined;
-    this.#refused = "";
+    this.#rejection = "";
   }
 
   accept(admitted: Admitted): void {
     this.#admitted = admitted;
-    this.#refused = "";
-    this.#tell(admitted);
+    this.#rejection = "";
+    this.#notifyWaiters(admitted);
   }
 
-  refuse(why: string): void {
-    this.#refused = why;
+  markRejected(reason: string): void {
+    this.#rejection = reason;
     this.#admitted = undefined;
   }
 
-  /** The agent is stopping. */
+  /** Rejects all waiters because the agent is stopping. */
   end(): void {
-    this.#tell(undefined);
+    this.#notifyWaiters(undefined);
   }
 
-  /** Resolves when the cluster knows this node. Rejects with `timeout`, and with `unavailable` when the agent stops. */
-  wait(withinMs = ADMISSION_MS): Promise<Admitted> {
+  /**
+   * Resolves once the node is admitted. Rejects with `timeout`, or with `unavailable` if the agent
+   * stops.
+   */
+  wait(withinMs = ADMISSION_TIMEOUT_MS): Promise<Admitted> {
     if (this.#admitted !== undefined) return Promise.resolve(this.#admitted);
     return new Promise((resolve, reject) => {
       const timer = this.#clock.after(withinMs, () => {
@@ -63,7 +66,7 @@ export class NodeAdmission {
     });
   }
 
-  #tell(admitted: Admitted | undefined): void {
+  #notifyWaiters(admitted: Admitted | undefined): void {
     for (const done of this.#waiting) done(admitted);
     this.#waiting.clear();
   }

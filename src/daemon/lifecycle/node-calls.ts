@@ -4,8 +4,11 @@ import { FOLLOW_STALE_MS } from "./limits.ts";
 
 const WRITE = { datacenter: "", token: "" } as const;
 const READ = { ...WRITE, consistency: "default", maxStaleMs: undefined, maxWaitMs: 0, filter: "" } as const;
-/** Any server that hears its leader may tell what is new: with thousands of nodes, the leader alone would be busy with that. */
-const FOLLOW = { consistency: "stale", maxStaleMs: FOLLOW_STALE_MS } as const;
+/**
+ * Stale reads let any server that is in contact with the leader serve watches. With thousands of
+ * nodes, they would overload the leader.
+ */
+const STALE_READ = { consistency: "stale", maxStaleMs: FOLLOW_STALE_MS } as const;
 
 export interface AssignmentsRequest {
   readonly nodeId: string;
@@ -13,43 +16,48 @@ export interface AssignmentsRequest {
   readonly signal: AbortSignal;
 }
 
-/** `held`: the assignments are known as of `minIndex`, with these secrets, configs and networks, and only waited for. The first answer comes from the leader. */
-export function assignments(backend: Backend, request: AssignmentsRequest & { readonly held?: readonly string[] }): Promise<Read<Assignments>> {
+/**
+ * Reads a node's assignments. If `held` is set, the caller has them as of `minIndex`, along with
+ * those secrets, configs and networks, and waits for changes. Otherwise the leader serves the read.
+ */
+export function fetchAssignments(backend: Backend, request: AssignmentsRequest & { readonly held?: readonly string[] }): Promise<Read<Assignments>> {
   const { nodeId, held } = request;
   const changesOnly = held !== undefined;
-  const consistency = changesOnly ? FOLLOW : READ;
-  return waiting(request, (options, onCancel) =>
+  const consistency = changesOnly ? STALE_READ : READ;
+  return runBlockingQuery(request, (options, onCancel) =>
     backend.call("Swarm.Assignments", { nodeId, changesOnly, held, options: { ...options, ...consistency } }, onCancel),
   );
 }
 
-/** The networks of a node's tasks, as soon as they are others. */
-export function networks(backend: Backend, request: AssignmentsRequest): Promise<Read<NodeNetworks>> {
-  return waiting(request, (options, onCancel) => backend.call("Swarm.Networks", { nodeId: request.nodeId, options }, onCancel));
+/** Runs a blocking query for the networks of a node's tasks. */
+export function fetchNodeNetworks(backend: Backend, request: AssignmentsRequest): Promise<Read<NodeNetworks>> {
+  return runBlockingQuery(request, (options, onCancel) => backend.call("Swarm.Networks", { nodeId: request.nodeId, options }, onCancel));
 }
 
-/** Which join token counts for a node's role, as soon as it is another. */
-export function joinVersion(backend: Backend, request: AssignmentsRequest & { readonly token: string }): Promise<Read<string>> {
+/** Runs a blocking query for the version of the join token for a node's role. */
+export function fetchJoinVersion(backend: Backend, request: AssignmentsRequest & { readonly token: string }): Promise<Read<string>> {
   const { nodeId, minIndex, token } = request;
-  const consistency = minIndex > 0 ? FOLLOW : {};
-  return waiting(request, (options, onCancel) => backend.call("Swarm.JoinVersion", { nodeId, options: { ...options, ...consistency, token } }, onCancel));
+  const consistency = minIndex > 0 ? STALE_READ : {};
+  return runBlockingQuery(request, (options, onCancel) =>
+    backend.call("Swarm.JoinVersion", { nodeId, options: { ...options, ...consistency, token } }, onCancel),
+  );
 }
 
-/** Certificates of the authorities that agents believe, as soon as they are others. */
-export function authorities(backend: Backend, request: Omit<AssignmentsRequest, "nodeId">): Promise<Read<readonly string[]>> {
-  const consistency = request.minIndex > 0 ? FOLLOW : {};
-  return waiting(request, (options, onCancel) => backend.call("Swarm.Authorities", { options: { ...options, ...consistency } }, onCancel));
+/** Runs a blocking query for the CA certificates that agents trust. */
+export function fetchTrustedCas(backend: Backend, request: Omit<AssignmentsRequest, "nodeId">): Promise<Read<readonly string[]>> {
+  const consistency = request.minIndex > 0 ? STALE_READ : {};
+  return runBlockingQuery(request, (options, onCancel) => backend.call("Swarm.Authorities", { options: { ...options, ...consistency } }, onCancel));
 }
 
-type Ask<T> = (options: ReadOptions, onCancel: (run: () => void) => void) => Soon<T>;
+type Query<T> = (options: ReadOptions, onCancel: (run: () => void) => void) => Soon<T>;
 
-/** Asks until there is something new, or the signal is given. */
-async function waiting<T>({ minIndex, signal }: Omit<AssignmentsRequest, "nodeId">, ask: Ask<T>): Promise<T> {
+/** Runs a blocking query that is cancelled when the signal aborts. */
+async function runBlockingQuery<T>({ minIndex, signal }: Omit<AssignmentsRequest, "nodeId">, query: Query<T>): Promise<T> {
   let cancel = (): void => undefined;
   const abort = (): void => cancel();
   signal.addEventListener("abort", abort);
   try {
-    return await ask({ ...READ, minIndex }, (run) => {
+    return await query({ ...READ, minIndex }, (run) => {
       cancel = run;
       if (signal.aborted) run();
     });
@@ -58,7 +66,7 @@ async function waiting<T>({ minIndex, signal }: Omit<AssignmentsRequest, "nodeId
   }
 }
 
-/** For the runner: the same cluster, asked in the name of a node. */
-export async function report(backend: Backend, told: NodeReport): Promise<{ readonly known: boolean }> {
-  return backend.call("Swarm.Report", { report: told, options: WRITE });
+/** Sends a node's status report to the leader. */
+export async function sendNodeReport(backend: Backend, nodeReport: NodeReport): Promise<{ readonly known: boolean }> {
+  return backend.call("Swarm.Report", { report: nodeReport, options: WRITE });
 }

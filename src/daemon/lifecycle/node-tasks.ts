@@ -3,16 +3,19 @@ import { passBugs } from "../../lib/util/assert.ts";
 import { inBackground } from "../../lib/util/background.ts";
 import { messageOf } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import { openContainerNames } from "./container-names.ts";
+import { startContainerDns } from "./container-dns.ts";
 import { NO_WORK, runTasks, type TaskRunner, type TaskRunnerOptions } from "./task-runner.ts";
 
 type NodeTasksOptions = Omit<TaskRunnerOptions, "nodeId" | "work" | "nameServers">;
 
-/** The tasks of this node during one life of its agent, which may become another node meanwhile. They live on when it is disposed. */
+/**
+ * Manages this node's tasks for one run of the agent, during which the node ID may change. The
+ * tasks keep running after it is disposed.
+ */
 export class NodeTasks implements AsyncDisposable {
   readonly #options: NodeTasksOptions;
   readonly #logger: Logger;
-  readonly #namesScope = new Scope();
+  readonly #dnsScope = new Scope();
   #nameServers: TaskRunnerOptions["nameServers"] | undefined;
   #scope = new Scope();
   #runner: Promise<TaskRunner | undefined> = Promise.resolve(undefined);
@@ -20,19 +23,19 @@ export class NodeTasks implements AsyncDisposable {
   constructor(options: NodeTasksOptions) {
     this.#options = options;
     this.#logger = options.logger;
-    // Containers that outlived the last agent need their names before any server answers.
+    // Containers that outlived the previous agent need DNS before any server is reachable.
     if (options.overlay?.hasContainers === true)
-      inBackground(this.#answerNames(), (error) => this.#logger.error("Cannot answer containers", { error: messageOf(error) }));
+      inBackground(this.#startContainerDns(), (error) => this.#logger.error("Failed to start DNS for containers", { error: messageOf(error) }));
   }
 
-  /** Runs what the cluster gives to this node from now on. */
+  /** Starts running the tasks assigned to this node ID, replacing the previous runner. */
   runAs(nodeId: string, work: TaskRunnerOptions["work"]): void {
     const before = this.#scope;
     this.#scope = new Scope((name, error) => this.#logger.error("Task failed", { task: name, error: messageOf(error) }));
-    this.#runner = this.#start(before, this.#scope, { ...this.#options, nodeId, work, nameServers: this.#answerNames() });
+    this.#runner = this.#start(before, this.#scope, { ...this.#options, nodeId, work, nameServers: this.#startContainerDns() });
   }
 
-  /** Resolves when the cluster knows what this node is and what it has. */
+  /** Resolves once the node's description has been reported to the cluster. */
   async described(): Promise<void> {
     await (await this.#runner)?.described;
   }
@@ -42,12 +45,12 @@ export class NodeTasks implements AsyncDisposable {
     return (await this.#runner)?.isIdle() ?? true;
   }
 
-  /** Has others take over what runs here. Rejects when nobody hears it. */
+  /** Has the tasks moved to other nodes. Rejects if the leader is unreachable. */
   async handOver(): Promise<void> {
     await (await this.#runner)?.handOver();
   }
 
-  /** Ends all of them, and takes away what is left. */
+  /** Stops all tasks and removes what remains of them. */
   async end(): Promise<void> {
     await (await this.#runner)?.end();
   }
@@ -63,25 +66,25 @@ export class NodeTasks implements AsyncDisposable {
       await this.#scope[Symbol.asyncDispose]();
     } finally {
       await Promise.allSettled([this.#nameServers]);
-      await this.#namesScope[Symbol.asyncDispose]();
+      await this.#dnsScope[Symbol.asyncDispose]();
     }
   }
 
-  #answerNames(): TaskRunnerOptions["nameServers"] {
+  #startContainerDns(): TaskRunnerOptions["nameServers"] {
     const { overlay, traffic } = this.#options;
     if (overlay === undefined) return Promise.resolve(undefined);
-    this.#nameServers ??= openContainerNames(this.#namesScope, { ...this.#options, overlay, names: traffic.names });
+    this.#nameServers ??= startContainerDns(this.#dnsScope, { ...this.#options, overlay, names: traffic.names });
     return this.#nameServers;
   }
 
-  /** `undefined`: they cannot run, and the log says why. */
+  /** Starts the runner. On failure, logs the error and returns `undefined`. */
   async #start(before: Scope, scope: Scope, options: TaskRunnerOptions): Promise<TaskRunner | undefined> {
     try {
       await before[Symbol.asyncDispose]();
       return await runTasks(scope, options);
     } catch (error) {
       passBugs(error);
-      this.#logger.error("Cannot run tasks", { error: messageOf(error) });
+      this.#logger.error("Failed to start the task runner", { error: messageOf(error) });
       return undefined;
     }
   }

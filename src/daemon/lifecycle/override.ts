@@ -2,19 +2,23 @@ import type { NodeAccess } from "../../model/index.ts";
 import type { Override, RuntimeConfig } from "../config/index.ts";
 import type { MembershipState } from "./membership.ts";
 
-/** Settings that say with whom an agent is; a command that takes it elsewhere makes them void. */
-const PLACE = ["server", "bootstrap", "bootstrap_expect", "start_join", "retry_join", "start_join_wan", "retry_join_wan", "encrypt"];
+/** The settings that determine an agent's cluster. Swarm commands override them. */
+const CLUSTER_SETTINGS = ["server", "bootstrap", "bootstrap_expect", "start_join", "retry_join", "start_join_wan", "retry_join_wan", "encrypt"];
 
-/** What a standing changes in the configuration. `id`: of the agent, which stays the same where no data directory keeps it. */
-export function overrideOf(state: MembershipState, { id }: { readonly id: string }): Override | undefined {
+/**
+ * Returns the configuration override for a membership state. `id` preserves the agent's node ID
+ * when there is no data directory.
+ */
+export function buildConfigOverride(state: MembershipState, { id }: { readonly id: string }): Override | undefined {
   const own = id === "" ? {} : { node_id: id };
   if (state === "configured") return undefined;
-  if (state === "alone" || state === "locked") return { drop: PLACE, defaults: {}, settings: { ...own, server: false } };
+  if (state === "alone" || state === "locked") return { drop: CLUSTER_SETTINGS, defaults: {}, settings: { ...own, server: false } };
   const { role, datacenter, founds, servers, gossipKey, access } = state;
   return {
-    drop: [...PLACE, "datacenter"],
-    // A node that is stopped stays a node: its tasks are its own to go on with. A swarm should have a leader again within a second or two.
-    // A manager counts as soon as it has caught up, and until it is demoted or removed.
+    drop: [...CLUSTER_SETTINGS, "datacenter"],
+    // A stopped node stays a member and resumes its tasks. A swarm should elect a new leader within
+    // a second or two. A manager votes as soon as it has caught up, and until it is demoted or
+    // removed.
     defaults: {
       leave_on_terminate: false,
       skip_leave_on_interrupt: true,
@@ -35,14 +39,16 @@ export function overrideOf(state: MembershipState, { id }: { readonly id: string
 }
 
 function accessSettings({ secretId, joinVersion, defaultPolicy, needsKeyList, needsHost }: NodeAccess): Override["settings"] {
-  // Nobody but the founder has a token without a join token behind it: with that one the first leader begins.
+  // Only the bootstrap node's token has no join version. The first leader installs it as the master
+  // token.
   const tokens = joinVersion === "" ? { agent: secretId, master: secretId } : { agent: secretId };
-  // The agent's own files may ask for more than its cluster did when it joined.
+  // Never set this to false, because the agent's own configuration may be stricter than the cluster
+  // was at join time.
   const host = needsHost === true ? { enable_host_policy: true } : {};
   return { enabled: true, default_policy: defaultPolicy, enable_key_list_policy: needsKeyList, ...host, tokens };
 }
 
-/** Whether files and flags make an agent a member of a cluster. */
-export function joinsByItself({ server, join }: RuntimeConfig): boolean {
+/** Reports whether the configuration alone makes the agent a cluster member. */
+export function isConfiguredToJoin({ server, join }: RuntimeConfig): boolean {
   return server || join.startJoin.length > 0 || join.retryJoin.length > 0;
 }

@@ -1,20 +1,20 @@
-import { openDataFolder } from "../../cluster/storage/index.ts";
+import { openDataDirectory } from "../../cluster/storage/index.ts";
 import { formatJoinToken } from "../../lib/pki/index.ts";
 import { asOwnerOf, type Platform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { NetInterface, RuntimeConfig } from "../config/index.ts";
-import { checkFree, type ManagerAddresses, managerAddresses } from "./addresses.ts";
-import { foundingMembership } from "./founder.ts";
+import { assertCanListen, type ManagerAddresses, resolveManagerAddresses } from "./addresses.ts";
+import { createBootstrapMembership } from "./bootstrap-membership.ts";
+import { SwarmRequestError } from "./errors.ts";
 import { usesSwarmIdentity } from "./identity.ts";
 import { MembershipFile } from "./membership.ts";
-import { Refusal } from "./refusal.ts";
 
 export interface PrepareRequest {
-  /** As the agent will have it. */
+  /** The configuration that the agent will run with. */
   readonly config: RuntimeConfig;
   readonly platform: Pick<Platform, "clock" | "random" | "files">;
   readonly interfaces: readonly NetInterface[];
-  /** As `swarm init` has them. */
+  /** The same values as for `swarm init`. */
   readonly listen: string;
   readonly advertise: string;
   readonly accessToken: string;
@@ -22,17 +22,18 @@ export interface PrepareRequest {
 
 export interface PreparedCluster {
   readonly joinTokens: { readonly worker: string; readonly manager: string };
-  /** `ip:port` at which the agent will take newcomers in. */
+  /** The `ip:port` at which the agent will accept join requests. */
   readonly address: string;
 }
 
 /**
- * Does what `POST /swarm/init` does for an agent that does not run yet: it begins the cluster when it is started with this data directory. Rejects with `config`
- * for addresses that cannot be used and for a data directory that belongs to a cluster, with `disk` for one in use.
+ * Performs `swarm init` offline: the agent bootstraps the cluster when it starts with this data
+ * directory. Rejects with `config` if the addresses are unusable or the directory already belongs
+ * to a cluster, and with `disk` if it is in use.
  */
 export async function prepareCluster({ config, platform, interfaces, listen, advertise, accessToken }: PrepareRequest): Promise<PreparedCluster> {
   const { dataDir, advertiseAddr } = config;
-  const addresses = await freeAddresses({ listen, advertise, own: advertiseAddr, interfaces });
+  const addresses = await resolveAvailableAddresses({ listen, advertise, own: advertiseAddr, interfaces });
   return asOwnerOf(dataDir, () => writeMembership({ config, platform, accessToken }, addresses));
 }
 
@@ -41,27 +42,27 @@ async function writeMembership(
   addresses: ManagerAddresses,
 ): Promise<PreparedCluster> {
   const { dataDir, datacenter } = config;
-  await using folder = await openDataFolder({ platform, folder: dataDir });
+  await using folder = await openDataDirectory({ platform, folder: dataDir });
   const file = new MembershipFile(platform.files, dataDir);
   const isUsed = (await file.read()) !== undefined || (await platform.files.list(`${dataDir}/raft`)).length > 0;
   if (isUsed) throw new KvorumError("config", `Data directory ${JSON.stringify(dataDir)} belongs to a cluster already`);
   const cluster = { datacenter, options: {}, secured: usesSwarmIdentity({ config }), accessToken };
   const agentId = await folder.nodeId(undefined);
   const { clock, random } = platform;
-  const membership = await foundingMembership({ ...cluster, agentId, addresses, availability: "active", now: clock.wall(), random });
+  const membership = await createBootstrapMembership({ ...cluster, agentId, addresses, availability: "active", now: clock.wall(), random });
   await file.write(membership);
   const { authority, joinSecrets } = membership.founding;
-  const tokenOf = (role: "worker" | "manager"): string => formatJoinToken(authority.certificate, joinSecrets[role]);
-  return { joinTokens: { worker: tokenOf("worker"), manager: tokenOf("manager") }, address: addresses.advertise };
+  const formatToken = (role: "worker" | "manager"): string => formatJoinToken(authority.certificate, joinSecrets[role]);
+  return { joinTokens: { worker: formatToken("worker"), manager: formatToken("manager") }, address: addresses.advertise };
 }
 
-async function freeAddresses(asked: Parameters<typeof managerAddresses>[0]): Promise<ManagerAddresses> {
+async function resolveAvailableAddresses(asked: Parameters<typeof resolveManagerAddresses>[0]): Promise<ManagerAddresses> {
   try {
-    const addresses = managerAddresses(asked);
-    await checkFree(addresses.listen);
+    const addresses = resolveManagerAddresses(asked);
+    await assertCanListen(addresses.listen);
     return addresses;
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
+    if (!(error instanceof SwarmRequestError)) throw error;
     throw new KvorumError("config", error.message, { cause: error });
   }
 }

@@ -1,4 +1,4 @@
-import { NO_CHECK } from "../../agent/discovery/index.ts";
+import { EMPTY_CHECK_DEFINITION } from "../../agent/discovery/index.ts";
 import { drainMsOf } from "../../agent/network/proxy/index.ts";
 import type { Registrations, TaskInstance } from "../../agent/tasks/index.ts";
 import type { Clock, Logger } from "../../lib/platform/index.ts";
@@ -6,12 +6,15 @@ import { passBugs } from "../../lib/util/assert.ts";
 import { messageOf } from "../../lib/util/errors.ts";
 import { type CheckDefinition, isSwarmId, type LocalService, type ServiceDefinition, type TaskRow } from "../../model/index.ts";
 import type { RunningClient, RunningNode } from "../roles/index.ts";
-import { RETIRE_PIECE_MS } from "./limits.ts";
+import { RETIRE_CALL_WAIT_MS } from "./limits.ts";
 
-/** A hundred years: nobody has to repeat that a task is well. */
-const FOR_EVER_MS = 100 * 365 * 86_400_000;
+/** A TTL of 100 years, so that a task's check never needs to be refreshed. */
+const NEVER_EXPIRES_MS = 100 * 365 * 86_400_000;
 
-/** Running tasks as services of this agent, so that the catalog, DNS and the HTTP API know them like any other. */
+/**
+ * Registers running tasks as services of this agent, so that they appear in the catalog, DNS and
+ * the HTTP API.
+ */
 export class TaskRegistrations implements Registrations {
   readonly #agent: RunningNode | RunningClient;
   readonly #clock: Clock;
@@ -24,9 +27,9 @@ export class TaskRegistrations implements Registrations {
   }
 
   register(instance: TaskInstance): void {
-    this.#agent.local?.registerService(definitionOf(instance), { replaceExistingChecks: true, isTask: true }).catch((error: unknown) => {
+    this.#agent.local?.registerService(toServiceDefinition(instance), { replaceExistingChecks: true, isTask: true }).catch((error: unknown) => {
       passBugs(error);
-      this.#logger.warn("Cannot register a task", { task: instance.id, error: messageOf(error) });
+      this.#logger.warn("Failed to register task as a service", { task: instance.id, error: messageOf(error) });
     });
   }
 
@@ -38,17 +41,20 @@ export class TaskRegistrations implements Registrations {
     const end = this.#clock.now() + drainMsOf(serviceLabels);
     try {
       for (let leftMs = end - this.#clock.now(); leftMs > 0; leftMs = end - this.#clock.now()) {
-        const waitMs = Math.min(leftMs, RETIRE_PIECE_MS);
+        const waitMs = Math.min(leftMs, RETIRE_CALL_WAIT_MS);
         if (await this.#agent.ownBackend.call("Swarm.Retire", { nodeId, taskId, waitMs, options: { datacenter: "", token: "" } })) return;
       }
-      this.#logger.info("Stopping a task that still answers requests", { task: taskId });
+      this.#logger.info("Stopping a task that is still serving requests", { task: taskId });
     } catch (error) {
       passBugs(error);
       this.#logger.warn("Stopping a task that other nodes may still send requests to", { task: taskId, error: messageOf(error) });
     }
   }
 
-  /** Takes out tasks that are not this node's any more: they were removed while the agent was down. */
+  /**
+   * Deregisters tasks that are no longer assigned to this node, such as those removed while the
+   * agent was down.
+   */
   async keepOnly(taskIds: ReadonlySet<string>): Promise<void> {
     const { local } = this.#agent;
     const tasks = local?.services().filter((service) => local.isTask(service.id) ?? looksLikeTask(service)) ?? [];
@@ -63,10 +69,13 @@ function looksLikeTask({ id, meta }: LocalService): boolean {
   return isSwarmId(id) && isSwarmId(serviceId) && /^\d+$/.test(slot) && Object.keys(others).every((key) => /^port-\d+$/.test(key));
 }
 
-/** Whoever runs the task asks it how it is, and takes it out when it is ill: while it is there, the check passes. */
-const WELL: CheckDefinition = { ...NO_CHECK, name: "Health check of the task", status: "passing", ttlMs: FOR_EVER_MS };
+/**
+ * A check that always passes. The runner performs the real health check and deregisters unhealthy
+ * tasks.
+ */
+const TASK_CHECK: CheckDefinition = { ...EMPTY_CHECK_DEFINITION, name: "Health check of the task", status: "passing", ttlMs: NEVER_EXPIRES_MS };
 
-function definitionOf({ id, service, tags, meta, address, port, hasHealthCheck }: TaskInstance): ServiceDefinition {
+function toServiceDefinition({ id, service, tags, meta, address, port, hasHealthCheck }: TaskInstance): ServiceDefinition {
   return {
     kind: "",
     id,
@@ -82,6 +91,6 @@ function definitionOf({ id, service, tags, meta, address, port, hasHealthCheck }
     enableTagOverride: false,
     proxy: undefined,
     connect: undefined,
-    checks: hasHealthCheck ? [WELL] : [],
+    checks: hasHealthCheck ? [TASK_CHECK] : [],
   };
 }

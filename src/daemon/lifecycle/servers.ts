@@ -1,20 +1,20 @@
 import { formatAddress } from "../../lib/platform/index.ts";
 import type { PoolMember, RunningClient, RunningNode } from "../roles/index.ts";
 
-/** Gossip addresses of the servers of a pool that are alive. */
-export function serversIn(members: readonly PoolMember[]): readonly string[] {
+/** Returns the gossip addresses of a pool's live servers. */
+export function getLiveServerAddresses(members: readonly PoolMember[]): readonly string[] {
   return members.flatMap(({ ip, port, status, tags }) => (status === "alive" && tags.get("role") === "consul" ? [formatAddress(ip, port)] : []));
 }
 
-interface ManagersSeen {
+interface ManagerCounts {
   readonly reachable: number;
   readonly unreachable: number;
-  /** They have one. */
+  /** Whether there is a leader. */
   readonly leader: boolean;
 }
 
-/** The managers of a cluster as one of them sees them. */
-export function managersSeenBy(agent: RunningNode | RunningClient): ManagersSeen {
+/** Counts the reachable and unreachable managers from this agent's point of view. */
+export function countManagers(agent: RunningNode | RunningClient): ManagerCounts {
   if (!("raft" in agent)) return { reachable: 0, unreachable: 0, leader: false };
   const { configuration, leader } = agent.raft.status();
   const alive = new Set(agent.members().flatMap(({ id, status }) => (status === "alive" ? [id] : [])));

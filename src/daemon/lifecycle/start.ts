@@ -5,16 +5,16 @@ import type { RealPlatform } from "../../lib/platform/index.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { NetInterface } from "../config/index.ts";
 import type { RunningAgent, StopReason } from "../roles/index.ts";
-import { engineHere } from "./engine-here.ts";
-import { InnerAgent, type InnerOptions } from "./inner-agent.ts";
+import { findLocalEngine } from "./local-engine.ts";
+import { openLocalOverlay } from "./local-overlay.ts";
+import { getInitialAccessToken, handleLocalSwarmRequest, isOpenWhileLocked } from "./local-requests.ts";
 import { MembershipFile } from "./membership.ts";
-import { overlayHere } from "./overlay-here.ts";
-import { firstTokenOf, isOpenWhileLocked, ownRequest } from "./own-requests.ts";
-import { concernsUnlockKey, swarmPort } from "./port.ts";
+import { RestartableAgent, type RestartableAgentOptions } from "./restartable-agent.ts";
 import { SwarmNode } from "./swarm-node.ts";
+import { concernsUnlockKey, createSwarmService } from "./swarm-service.ts";
 import type { AgentEnvironment } from "./task-runner.ts";
 
-export interface AgentProcessOptions extends InnerOptions {
+export interface AgentProcessOptions extends RestartableAgentOptions {
   readonly platform: Omit<RealPlatform, "signals"> & Partial<Pick<RealPlatform, "signals">>;
   readonly environment: AgentEnvironment;
   readonly dataDir: string;
@@ -23,45 +23,49 @@ export interface AgentProcessOptions extends InnerOptions {
   readonly interfaces: () => readonly NetInterface[];
 }
 
-/** An agent that can change its place: it goes on when it joins a swarm or leaves it. */
+/** An agent process, which keeps running when the agent joins or leaves a swarm. */
 export interface AgentProcess extends AsyncDisposable {
-  /** As it is now. */
+  /** The current agent. */
   readonly agent: RunningAgent;
-  /** Resolves when it has stopped for good. */
+  /** Resolves when the agent has stopped permanently. */
   readonly stopped: Promise<StopReason>;
 }
 
-/** Starts an agent as commands have left it, or else as it is configured. Rejects as `startAgent` does. */
+/**
+ * Starts an agent with its persisted swarm membership, or else with its configuration. Rejects as
+ * `startAgent` does.
+ */
 export async function startAgentProcess(options: AgentProcessOptions): Promise<AgentProcess> {
   const { dataDir, dataKeyFile: keyFile, interfaces, engine, environment } = options;
   const encryption = dataDir === "" ? undefined : await DataEncryption.open({ platform: options.platform, folder: dataDir, keyFile });
   const platform = { ...options.platform, files: encryption?.files ?? options.platform.files };
-  const host = await engineHere(engine.host, environment.env["DOCKER_HOST"]);
+  const host = await findLocalEngine(engine.host, environment.env["DOCKER_HOST"]);
   const file = new MembershipFile(platform.files, dataDir);
   let member: SwarmNode | undefined;
-  const swarm: NonNullable<InnerOptions["swarm"]> = {
+  const swarm: NonNullable<RestartableAgentOptions["swarm"]> = {
     get nodeId(): string {
       return member?.state().nodeId ?? "";
     },
-    answer: (request, token) => (member === undefined ? undefined : ownRequest(swarmPort(member, firstTokenOf(request) || token), request)),
+    answer: (request, token) =>
+      member === undefined ? undefined : handleLocalSwarmRequest(createSwarmService(member, getInitialAccessToken(request) || token), request),
     refine: async (request, response) => {
       if (concernsUnlockKey(request)) await member?.syncUnlockKey();
-      return member === undefined ? response : asSeenBy(swarmPort(member), request, response);
+      return member === undefined ? response : asSeenBy(createSwarmService(member), request, response);
     },
-    needsNoToken: (request) => member !== undefined && isOpenWhileLocked(swarmPort(member), request),
+    needsNoToken: (request) => member !== undefined && isOpenWhileLocked(createSwarmService(member), request),
     logs: (request, { token, signal }) =>
       member !== undefined && isOfLogs(request.method, request.path)
-        ? readLogs(swarmPort(member, token), request, { signal, clock: options.platform.clock })
+        ? readLogs(createSwarmService(member, token), request, { signal, clock: options.platform.clock })
         : undefined,
   };
   const beforeStop = async (cause: "signal" | "leave"): Promise<void> => member?.announceStop(cause);
   const scope = new Scope();
-  // The engine asks for its networks when it starts, whether there is a cluster by then or not.
-  const { overlay, overlayError } = await overlayHere(scope, { platform, environment, dataDir, engine: host });
+  // The engine queries its networks at startup, whether or not there is a cluster yet.
+  const { overlay, overlayError } = await openLocalOverlay(scope, { platform, environment, dataDir, engine: host });
   const locked = encryption?.locked === true;
   const state = locked ? "locked" : ((await file.read()) ?? "configured");
   const id = locked ? ((await platform.files.read(join(dataDir, "node-id")))?.toString("utf8").trim() ?? "") : "";
-  const inner = await InnerAgent.start({ ...options, platform, encryption, swarm, beforeStop }, state, id).catch(async (error: unknown) => {
+  const inner = await RestartableAgent.start({ ...options, platform, encryption, swarm, beforeStop }, state, id).catch(async (error: unknown) => {
     await scope[Symbol.asyncDispose]();
     throw error;
   });
@@ -69,7 +73,7 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
   try {
     const node = scope.use(new SwarmNode({ inner, file, platform, interfaces, environment, engine: host, overlay, overlayError, encryption }));
     member = node;
-    const engineApi = engine.api === "" ? undefined : await openEngineApi({ api: engine.api, engine: host ?? "", port: swarmPort(node), platform });
+    const engineApi = engine.api === "" ? undefined : await openEngineApi({ api: engine.api, engine: host ?? "", port: createSwarmService(node), platform });
     return {
       get agent() {
         return inner.agent;
@@ -80,7 +84,7 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
       }),
       async [Symbol.asyncDispose]() {
         await engineApi?.[Symbol.asyncDispose]();
-        // Nobody would know them again.
+        // Without a data directory, the next agent could not adopt the tasks.
         if (dataDir === "") await node.endTasks();
         await scope[Symbol.asyncDispose]();
       },

@@ -20,109 +20,109 @@ import {
 } from "../../model/index.ts";
 import { followCluster } from "../../orchestrator/index.ts";
 import type { NetInterface } from "../config/index.ts";
-import { type RunningClient, type RunningNode, recover } from "../roles/index.ts";
+import { type RunningClient, type RunningNode, recoverCluster } from "../roles/index.ts";
 import { accessWarning, logAccessWarning } from "./access-warning.ts";
-import { type ManagerAddresses, managerAddresses, split } from "./addresses.ts";
+import { type ManagerAddresses, resolveManagerAddresses, splitManagerAddress } from "./addresses.ts";
 import { Autolock, setUnlockKey } from "./autolock.ts";
-import { Credentials } from "./credentials.ts";
-import { announceStop, giveBackAccess, handOver } from "./departure.ts";
+import { buildMembership } from "./build-membership.ts";
+import { NodeCredentials } from "./credentials.ts";
+import { announceStop, handOverTasks, revokeAccessOnLeave } from "./departure.ts";
+import { SwarmRequestError } from "./errors.ts";
 import { gatherLogs } from "./gather-logs.ts";
-import { renewedIdentity } from "./identity.ts";
-import type { Change, InnerAgent } from "./inner-agent.ts";
-import { takeNewNodes } from "./join-listener.ts";
-import { DESCRIPTION_MS, maxWaitingChanges } from "./limits.ts";
+import { renewIdentity } from "./identity.ts";
+import { startJoinListener } from "./join-listener.ts";
+import { DESCRIPTION_TIMEOUT_MS, MAX_QUEUED_MEMBERSHIP_CHANGES } from "./limits.ts";
 import type { Membership, MembershipFile } from "./membership.ts";
-import { membershipOf } from "./membership-of.ts";
 import { NodeAdmission } from "./node-admission.ts";
 import { NodeTasks } from "./node-tasks.ts";
-import { Refusal } from "./refusal.ts";
-import { Session } from "./session.ts";
+import type { MembershipChange, RestartableAgent } from "./restartable-agent.ts";
+import { NodeSession } from "./session.ts";
 import type { AgentEnvironment } from "./task-runner.ts";
-import { publishing, trafficPort } from "./traffic.ts";
+import { createTrafficClient, getPublishOptions } from "./traffic.ts";
 
-export interface SwarmNodeParts {
-  readonly inner: InnerAgent;
+export interface SwarmNodeDeps {
+  readonly inner: RestartableAgent;
   readonly file: MembershipFile;
   readonly platform: Omit<RealPlatform, "signals">;
   readonly interfaces: () => readonly NetInterface[];
   readonly environment: AgentEnvironment;
-  /** The container engine of this machine; `undefined`: there is none. */
+  /** The local container engine's address, if there is one. */
   readonly engine: string | undefined;
   readonly overlay: Overlay | undefined;
   /** Why `overlay` is undefined. */
   readonly overlayError: string | undefined;
-  /** Of the data directory; `undefined`: there is none. */
+  /** The data directory's encryption, or `undefined` without a data directory. */
   readonly encryption: DataEncryption | undefined;
 }
 
-/** This agent as a node of a swarm, or of none. */
+/** Manages this agent's swarm membership, whether or not it is currently in a swarm. */
 export class SwarmNode implements AsyncDisposable {
-  readonly #parts: SwarmNodeParts;
+  readonly #deps: SwarmNodeDeps;
   readonly #logger: Logger;
   readonly #admission: NodeAdmission;
-  readonly #credentials: Credentials;
-  readonly #changes = new SerialQueue(maxWaitingChanges);
-  /** Clients keep their connections while the agent changes its place. */
+  readonly #credentials: NodeCredentials;
+  readonly #changes = new SerialQueue(MAX_QUEUED_MEMBERSHIP_CHANGES);
+  /** Owned here so that client connections survive role changes. */
   readonly #traffic: Traffic;
   #tasks: NodeTasks | undefined;
   #autolock: Autolock | undefined;
   /** Settles when an agent that is not a manager has stopped using an unlock key. */
   #autolockEnded: Promise<void> = Promise.resolve();
-  #takesNodesAs: RunningNode | undefined;
+  #joinListenerAgent: RunningNode | undefined;
 
-  constructor(parts: SwarmNodeParts) {
-    this.#parts = parts;
-    this.#logger = parts.platform.log.logger.named("swarm");
-    const { platform, overlay } = parts;
+  constructor(deps: SwarmNodeDeps) {
+    this.#deps = deps;
+    this.#logger = deps.platform.log.logger.named("swarm");
+    const { platform, overlay } = deps;
     this.#admission = new NodeAdmission(platform.clock);
-    const kept = { membership: () => this.membership, describe: (changed: Partial<Membership>) => this.#describe(changed) };
-    this.#credentials = new Credentials({ ...kept, clock: platform.clock, logger: this.#logger });
+    const store = { membership: () => this.membership, describe: (changed: Partial<Membership>) => this.#updateMembership(changed) };
+    this.#credentials = new NodeCredentials({ ...store, clock: platform.clock, logger: this.#logger });
     const virtualAddresses = overlay?.virtualAddresses;
-    this.#traffic = new Traffic({ ...platform, logger: this.#logger.named("traffic"), virtualAddresses, ...publishing(this.agent.config) });
-    parts.inner.onAgent((agent) => this.#attach(agent));
-    // Nobody may wait then: the process could not end.
-    void parts.inner.stopped.then(() => this.#admission.end());
+    this.#traffic = new Traffic({ ...platform, logger: this.#logger.named("traffic"), virtualAddresses, ...getPublishOptions(this.agent.config) });
+    deps.inner.onAgent((agent) => this.#attach(agent));
+    // Release all waiters, or the process could not exit.
+    void deps.inner.stopped.then(() => this.#admission.end());
   }
 
   get agent(): RunningNode | RunningClient {
-    return this.#parts.inner.agent;
+    return this.#deps.inner.agent;
   }
 
   get overlay(): Overlay | undefined {
-    return this.#parts.overlay;
+    return this.#deps.overlay;
   }
 
   get clock(): Clock {
-    return this.#parts.platform.clock;
+    return this.#deps.platform.clock;
   }
 
   get encryption(): DataEncryption | undefined {
-    return this.#parts.encryption;
+    return this.#deps.encryption;
   }
 
   get random(): Random {
-    return this.#parts.platform.random;
+    return this.#deps.platform.random;
   }
 
   get manager(): boolean {
     return "raft" in this.agent;
   }
 
-  /** What commands made of this agent; `undefined` where none did. */
+  /** The membership from `swarm init` or `swarm join`, if any. */
   get membership(): Membership | undefined {
-    const { state } = this.#parts.inner;
+    const { state } = this.#deps.inner;
     return typeof state === "object" ? state : undefined;
   }
 
   state(): LocalSwarm {
-    const { inner } = this.#parts;
+    const { inner } = this.#deps;
     if (!inner.joined || inner.state === "locked")
       return { state: inner.joined ? "locked" : "inactive", nodeId: "", nodeAddress: "", manager: false, error: "", managers: [] };
-    const { admitted, refused } = this.#admission;
+    const { admitted, rejection: refused } = this.#admission;
     return {
       state: admitted === undefined ? "pending" : "active",
       nodeId: admitted?.nodeId ?? this.membership?.nodeId ?? "",
-      nodeAddress: split(this.addresses().advertise, "")[0],
+      nodeAddress: splitManagerAddress(this.addresses().advertise, "")[0],
       manager: this.manager,
       error: refused,
       warning: accessWarning(this.agent, this.membership),
@@ -130,40 +130,44 @@ export class SwarmNode implements AsyncDisposable {
     };
   }
 
-  /** Calls with each change of the cluster's objects for as long as this node is a manager, also again after it was none. */
+  /** Calls `listener` for every change to cluster objects whenever this node is a manager. */
   onEvent(listener: (event: ClusterEvent) => void): void {
-    this.#parts.inner.onAgent((agent) => ("raft" in agent ? followCluster(agent.state, listener) : { [Symbol.dispose]: () => undefined }));
+    this.#deps.inner.onAgent((agent) => ("raft" in agent ? followCluster(agent.state, listener) : { [Symbol.dispose]: () => undefined }));
   }
 
-  /** What tasks have written, from all nodes. */
+  /** Streams task logs from all nodes. */
   logs(of: LogSource, options: { readonly wish: TaskLogOptions; readonly signal: AbortSignal; readonly backend: Backend }): AsyncIterable<TaskLogs> {
-    const { clock, random } = this.#parts.platform;
+    const { clock, random } = this.#deps.platform;
     return gatherLogs(of, options, { backend: options.backend, clock, random });
   }
 
-  /** Where this node takes newcomers in when it is a manager. */
+  /** Returns the addresses at which this node accepts join requests as a manager. */
   addresses(): ManagerAddresses {
-    return this.membership ?? managerAddresses({ listen: this.agent.config.bindAddr, advertise: "", own: this.agent.config.advertiseAddr, interfaces: [] });
+    return (
+      this.membership ?? resolveManagerAddresses({ listen: this.agent.config.bindAddr, advertise: "", own: this.agent.config.advertiseAddr, interfaces: [] })
+    );
   }
 
-  /** Runs what changes the place of this node: one after the other. */
+  /** Runs membership changes one at a time. */
   exclusively<T>(run: () => Promise<T>): Promise<T> {
     return this.#changes.run(run);
   }
 
   interfaces(): readonly NetInterface[] {
-    return this.#parts.interfaces();
+    return this.#deps.interfaces();
   }
 
-  /** Throws `Refusal` for a node that is in a swarm. */
-  mustBeFree(): void {
-    if (this.#parts.inner.joined)
-      throw new Refusal(503, 'This node is already part of a swarm. Use "docker swarm leave" to leave this swarm and join another one.');
+  /** Throws `SwarmRequestError` if the node is already in a swarm. */
+  assertNotInSwarm(): void {
+    if (this.#deps.inner.joined)
+      throw new SwarmRequestError(503, 'This node is already part of a swarm. Use "docker swarm leave" to leave this swarm and join another one.');
   }
 
-  /** Becomes what it was before it started locked. Its data directory has been unlocked. */
-  async comeBack(): Promise<void> {
-    await this.#parts.inner.change({ state: (await this.#parts.file.read()) ?? "configured", leaves: false });
+  /**
+   * Restarts the agent with its persisted membership after the data directory has been unlocked.
+   */
+  async resumeAfterUnlock(): Promise<void> {
+    await this.#deps.inner.change({ state: (await this.#deps.file.read()) ?? "configured", leaves: false });
   }
 
   /**
@@ -175,32 +179,32 @@ export class SwarmNode implements AsyncDisposable {
     await this.#autolock?.sync();
   }
 
-  /** Leaves the cluster, and takes away what this agent had of it. */
-  async forget(): Promise<void> {
-    const leaver = { agent: this.agent, admission: this.#admission, tasks: this.#tasks, logger: this.#logger };
-    await handOver(leaver);
+  /** Leaves the cluster and deletes its local state. */
+  async leaveCluster(): Promise<void> {
+    const context = { agent: this.agent, admission: this.#admission, tasks: this.#tasks, logger: this.#logger };
+    await handOverTasks(context);
     await this.endTasks();
-    await giveBackAccess(leaver, this.membership);
+    await revokeAccessOnLeave(context, this.membership);
     this.#traffic.forget();
-    await this.#parts.inner.change({ state: "alone", leaves: true, between: () => this.#forgetCluster() });
+    await this.#deps.inner.change({ state: "alone", leaves: true, between: () => this.#deleteClusterState() });
     await this.syncUnlockKey();
   }
 
-  async #forgetCluster(): Promise<void> {
-    const { file, encryption } = this.#parts;
-    await file.forget();
-    if (encryption?.locked === true) await encryption.forget();
+  async #deleteClusterState(): Promise<void> {
+    const { file, encryption } = this.#deps;
+    await file.deleteClusterState();
+    if (encryption?.locked === true) await encryption.discardEncryptedData();
   }
 
-  /** Tells the leader to keep this node's tasks (signal) or to replace them (leave). */
+  /** Tells the leader to keep this node's tasks (on a signal) or to replace them (on a leave). */
   async announceStop(cause: "signal" | "leave"): Promise<void> {
     // A role change or `swarm leave` restarts the agent, and takes care of the tasks itself.
-    if (this.#parts.inner.changing) return;
-    const leaver = { agent: this.agent, admission: this.#admission, tasks: this.#tasks, logger: this.#logger };
-    await announceStop(leaver, this.clock, cause === "leave");
+    if (this.#deps.inner.changing) return;
+    const context = { agent: this.agent, admission: this.#admission, tasks: this.#tasks, logger: this.#logger };
+    await announceStop(context, this.clock, cause === "leave");
   }
 
-  /** Ends all tasks of this node, and takes away what is left of them. */
+  /** Stops all of this node's tasks and removes what remains of them. */
   async endTasks(): Promise<void> {
     await this.#tasks?.end();
   }
@@ -211,8 +215,8 @@ export class SwarmNode implements AsyncDisposable {
   }
 
   /** Changes the agent's role and stores it for the next start. A failure leaves both as they were. */
-  async change(change: Change): Promise<void> {
-    const { inner, file } = this.#parts;
+  async change(change: MembershipChange): Promise<void> {
+    const { inner, file } = this.#deps;
     let restoreFiles: (() => Promise<void>) | undefined;
     await inner.change({
       ...change,
@@ -221,32 +225,41 @@ export class SwarmNode implements AsyncDisposable {
         await change.between?.();
         if (typeof change.state !== "object") return;
         restoreFiles = await file.checkpoint();
-        if (this.membership === undefined && change.state.access !== undefined) await file.forgetTokens();
+        if (this.membership === undefined && change.state.access !== undefined) await file.deleteTokens();
         await file.write(change.state);
       },
     });
   }
 
-  /** Makes this manager the only one of its cluster, which has lost the others for good. What only they had is lost with them. Throws a `Refusal`. */
-  async goOnAlone(): Promise<void> {
-    const { inner, platform, encryption } = this.#parts;
+  /**
+   * Makes this manager the only one in a cluster that has permanently lost the others. Writes that
+   * only they had are lost. Throws `SwarmRequestError`.
+   */
+  async forceNewCluster(): Promise<void> {
+    const { inner, platform, encryption } = this.#deps;
     const { dataDir } = this.agent.config;
-    if (dataDir === "") throw new Refusal(400, "This node keeps its data in memory alone: there is nothing to go on with");
-    const state = this.membership === undefined ? inner.state : { ...this.#kept(), servers: [] };
-    await this.change({ state, leaves: false, between: async () => void (await recover({ platform, folder: dataDir, address: "", encryption })) });
+    if (dataDir === "") throw new SwarmRequestError(400, "This node has no data directory, so there is no state to recover from");
+    const state = this.membership === undefined ? inner.state : { ...this.#currentMembership(), servers: [] };
+    await this.change({ state, leaves: false, between: async () => void (await recoverCluster({ platform, folder: dataDir, address: "", encryption })) });
   }
 
-  /** Resolves when the cluster knows this node. Rejects with `timeout`, and with `unavailable` when the agent stops. */
+  /**
+   * Resolves once the node is admitted. Rejects with `timeout`, or with `unavailable` if the agent
+   * stops.
+   */
   admitted(): Promise<Admitted> {
     return this.#admission.wait();
   }
 
-  /** As `admitted`, and the cluster can say what this node is, unless its engine is away. */
+  /**
+   * Like `admitted`, but also waits until the node's description is reported, unless the engine is
+   * down.
+   */
   async settled(): Promise<Admitted> {
     const admitted = await this.admitted();
     const done = new AbortController();
     const described = this.#tasks?.described().then(() => done.abort());
-    await Promise.race([described, pause(this.clock, DESCRIPTION_MS, done.signal)]);
+    await Promise.race([described, pause(this.clock, DESCRIPTION_TIMEOUT_MS, done.signal)]);
     await this.syncUnlockKey();
     return admitted;
   }
@@ -254,13 +267,13 @@ export class SwarmNode implements AsyncDisposable {
   #attach(agent: RunningNode | RunningClient): Disposable {
     this.#admission.reset();
     const scope = new Scope((name, error) => this.#logger.error("Task failed", { task: name, error: messageOf(error) }));
-    scope.spawn("certificate", (signal) => this.#credentials.keepCertificate(agent, signal));
-    const { platform, environment, engine, overlay, overlayError } = this.#parts;
+    scope.spawn("certificate", (signal) => this.#credentials.runCertificateRenewal(agent, signal));
+    const { platform, environment, engine, overlay, overlayError } = this.#deps;
     const autolock = this.#startAutolock(agent, scope);
     const tasks = scope.use(new NodeTasks({ agent, platform, logger: this.#logger, environment, engine, overlay, overlayError, traffic: this.#traffic }));
     this.#tasks = tasks;
     scope.use(
-      new Session({
+      new NodeSession({
         agent,
         platform,
         logger: this.#logger,
@@ -269,34 +282,35 @@ export class SwarmNode implements AsyncDisposable {
         onAdmitted: (admitted, work) => {
           this.#admission.accept(admitted);
           scope.spawn("access warning", () => logAccessWarning(agent, this.membership, this.#logger));
-          void this.#keep(admitted);
+          void this.#recordAdmission(admitted);
           if (autolock !== undefined) scope.spawn("autolock", () => autolock.follow());
-          scope.use(this.#traffic.follow(trafficPort(agent, admitted.nodeId)));
+          scope.use(this.#traffic.follow(createTrafficClient(agent, admitted.nodeId)));
           tasks.runAs(admitted.nodeId, work);
-          this.#credentials.follow(agent, { nodeId: admitted.nodeId, scope });
-          if ("raft" in agent) scope.spawn("port for newcomers", (signal) => this.#takeNewNodes(agent, scope, signal));
+          this.#credentials.watchRotations(agent, { nodeId: admitted.nodeId, scope });
+          if ("raft" in agent) scope.spawn("join listener", (signal) => this.#startJoinListener(agent, scope, signal));
         },
-        onRefused: (why) => {
-          if (this.#admission.refused !== why) this.#logger.warn("The swarm refuses this node", { error: why });
-          this.#admission.refuse(why);
+        onRefused: (reason) => {
+          if (this.#admission.rejection !== reason) this.#logger.warn("The swarm refuses this node", { error: reason });
+          this.#admission.markRejected(reason);
         },
         previousNodeId: this.membership?.nodeId || newSwarmId(platform.random),
         onRemoved: (nodeId) => {
           this.#logger.warn("This node was removed from the swarm; stopping its tasks");
           this.#traffic.forget();
-          inBackground(tasks.evict(nodeId), (error) => this.#logger.error("Cannot stop the tasks of this node", { error: messageOf(error) }));
+          inBackground(tasks.evict(nodeId), (error) => this.#logger.error("Failed to stop the tasks of this node", { error: messageOf(error) }));
         },
-        onNode: (assigned) => this.#heed(assigned),
+        onNode: (assigned) => this.#reconcileRole(assigned),
       }),
     );
     return {
-      [Symbol.dispose]: () => inBackground(scope[Symbol.asyncDispose](), (error) => this.#logger.error("Cannot end cleanly", { error: messageOf(error) })),
+      [Symbol.dispose]: () =>
+        inBackground(scope[Symbol.asyncDispose](), (error) => this.#logger.error("Failed to shut down cleanly", { error: messageOf(error) })),
     };
   }
 
   /** Only managers lock their data directory. A locked one keeps its key until it is unlocked. */
   #startAutolock(agent: RunningNode | RunningClient, scope: Scope): Autolock | undefined {
-    const { encryption, inner } = this.#parts;
+    const { encryption, inner } = this.#deps;
     this.#autolock = undefined;
     if (encryption === undefined || inner.state === "locked") return undefined;
     if ("raft" in agent) this.#autolock = scope.use(new Autolock({ agent, encryption, clock: this.clock, logger: this.#logger, signal: scope.signal }));
@@ -304,53 +318,56 @@ export class SwarmNode implements AsyncDisposable {
     return this.#autolock;
   }
 
-  /** The cluster wants this node to be something else. What its operator made it is left alone: then the cluster's row is about to follow. */
-  #heed({ role, observedRole }: AssignedNode): void {
+  /**
+   * Changes role if the cluster requests it. A role that the operator configured is left alone,
+   * since the node's row is about to be updated to match.
+   */
+  #reconcileRole({ role, observedRole }: AssignedNode): void {
     if (role === this.#role || observedRole !== this.#role) return;
     inBackground(
-      this.exclusively(() => this.#become(role)),
-      (error) => this.#logger.error("Cannot change the role", { role, error: messageOf(error) }),
+      this.exclusively(() => this.#changeRole(role)),
+      (error) => this.#logger.error("Failed to change the role", { role, error: messageOf(error) }),
     );
   }
 
-  async #become(role: NodeRole): Promise<void> {
+  async #changeRole(role: NodeRole): Promise<void> {
     if (this.#role === role) return;
     this.#logger.info("Changing the role as the cluster requested", { role });
-    const member = this.#kept();
-    // By its certificate others tell a manager from a worker.
-    const identity = member.identity && (await renewedIdentity(this.agent, role, this.clock));
-    await this.change({ state: { ...member, role, identity }, leaves: this.manager, between: () => this.#parts.file.forgetStore() });
+    const member = this.#currentMembership();
+    // Peers distinguish managers from workers by their certificates.
+    const identity = member.identity && (await renewIdentity(this.agent, role, this.clock));
+    await this.change({ state: { ...member, role, identity }, leaves: this.manager, between: () => this.#deps.file.deleteRaftData() });
   }
 
   get #role(): NodeRole {
     return this.manager ? "manager" : "worker";
   }
 
-  #kept(): Membership {
-    return membershipOf(this.agent, { nodeId: this.#admission.admitted?.nodeId ?? "", addresses: this.addresses(), membership: this.membership });
+  #currentMembership(): Membership {
+    return buildMembership(this.agent, { nodeId: this.#admission.admitted?.nodeId ?? "", addresses: this.addresses(), membership: this.membership });
   }
 
-  /** Once for each agent, however often the cluster tells it that it is a node. */
-  async #takeNewNodes(agent: RunningNode, scope: Scope, signal: AbortSignal): Promise<void> {
+  /** Starts the join listener once per agent, even if it is admitted repeatedly. */
+  async #startJoinListener(agent: RunningNode, scope: Scope, signal: AbortSignal): Promise<void> {
     const { admitted } = this.#admission;
-    if (this.#takesNodesAs === agent || admitted === undefined) return;
-    this.#takesNodesAs = agent;
-    const about = { nodeId: admitted.nodeId, ...this.addresses(), secured: () => this.#credentials.areUsedBy(agent) };
-    const listener = await takeNewNodes({ agent, ...about, platform: this.#parts.platform, signal }, this.#logger);
+    if (this.#joinListenerAgent === agent || admitted === undefined) return;
+    this.#joinListenerAgent = agent;
+    const listenerOptions = { nodeId: admitted.nodeId, ...this.addresses(), secured: () => this.#credentials.areUsedBy(agent) };
+    const listener = await startJoinListener({ agent, ...listenerOptions, platform: this.#deps.platform, signal }, this.#logger);
     if (listener !== undefined) scope.use(listener);
   }
 
-  /** What a founder was told to do is done, and its node has its id. */
-  async #keep({ nodeId }: Admitted): Promise<void> {
+  /** Persists the node ID and clears the bootstrap settings after admission. */
+  async #recordAdmission({ nodeId }: Admitted): Promise<void> {
     const { membership } = this;
     if (membership === undefined || (!membership.founds && membership.nodeId === nodeId)) return;
-    await this.#describe({ founds: false, founding: undefined, nodeId });
+    await this.#updateMembership({ founds: false, founding: undefined, nodeId });
   }
 
-  async #describe(changed: Partial<Membership>): Promise<void> {
+  async #updateMembership(changed: Partial<Membership>): Promise<void> {
     if (this.membership === undefined) return;
     const now: Membership = { ...this.membership, ...changed };
-    this.#parts.inner.describe(now);
-    await this.#parts.file.write(now);
+    this.#deps.inner.updateState(now);
+    await this.#deps.file.write(now);
   }
 }

@@ -8,8 +8,11 @@ export interface IndexWait {
   readonly signal: AbortSignal;
 }
 
-/** Resolves with the index of a table of the swarm as soon as it is above `minIndex`, at once when that is 0, or when so long has passed. */
-export async function tableIndex(backend: Backend, table: keyof typeof METHODS, { minIndex, maxWaitMs, signal }: IndexWait): Promise<number> {
+/**
+ * Returns a swarm table's index once it exceeds `minIndex` or `maxWaitMs` has passed. Returns
+ * immediately if `minIndex` is 0.
+ */
+export async function waitForTableIndex(backend: Backend, table: keyof typeof METHODS, { minIndex, maxWaitMs, signal }: IndexWait): Promise<number> {
   const options = { datacenter: "", token: "", consistency: "default", maxStaleMs: undefined, filter: "", minIndex, maxWaitMs } as const;
   const { meta } = await backend.call(METHODS[table], { indexOnly: true, options }, (cancel) => {
     if (signal.aborted) cancel();

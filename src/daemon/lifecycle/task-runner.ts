@@ -11,61 +11,69 @@ import type { Scope } from "../../lib/util/scope.ts";
 import type { NodeDescription, TaskRow } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { RunningClient, RunningNode } from "../roles/index.ts";
-import type { AssignedWork } from "./assigned-work.ts";
-import { HAND_OVER_LOOK_MS, HAND_OVER_MS } from "./limits.ts";
+import type { AssignmentWatcher } from "./assignment-watcher.ts";
+import { HAND_OVER_MS, HAND_OVER_POLL_MS } from "./limits.ts";
 import { LogSender } from "./log-sender.ts";
-import { networks, report } from "./node-calls.ts";
+import { fetchNodeNetworks, sendNodeReport } from "./node-calls.ts";
 import { TaskRegistrations } from "./registrations.ts";
 
 export interface TaskRunnerOptions {
   readonly agent: RunningNode | RunningClient;
-  /** Of the swarm. */
+  /** The swarm node ID. */
   readonly nodeId: string;
-  readonly work: Pick<AssignedWork, "read">;
+  readonly work: Pick<AssignmentWatcher, "read">;
   readonly platform: Omit<RealPlatform, "signals">;
   readonly logger: Logger;
   readonly environment: AgentEnvironment;
-  /** The container engine of this machine; `undefined`: there is none. */
+  /** The local container engine's address, if there is one. */
   readonly engine: string | undefined;
   readonly overlay: Overlay | undefined;
   /** Why `overlay` is undefined. */
   readonly overlayError: string | undefined;
   readonly traffic: Traffic;
-  /** Resolves when containers are answered, with the servers for names outside the cluster; with `undefined` when they cannot be answered. */
+  /**
+   * Resolves with the upstream name servers once container DNS is running, or with `undefined` if
+   * it could not start.
+   */
   readonly nameServers: Promise<readonly string[] | undefined>;
 }
 
-/** Where the agent was started. */
+/** The environment of the agent process. */
 export interface AgentEnvironment {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly workingFolder: string;
-  /** Of a user who may have no entry in the system's list. */
+  /** The agent's user ID, which may have no passwd entry. */
   readonly userId: number;
-  /** Of the agent. */
+  /** The agent's process ID. */
   readonly processId: number;
 }
 
 export interface TaskRunner {
-  /** Resolves when the cluster knows what this node is and what it has. */
+  /** Resolves once the node's description has been reported to the cluster. */
   readonly described: Promise<void>;
   /** Reports whether no task runs here or is about to. */
   isIdle(): boolean;
-  /** Tells the cluster that this node leaves, and waits until its tasks have been moved; after ten seconds no longer. Rejects when nobody hears it. */
+  /**
+   * Reports that this node is leaving and waits up to ten seconds for its tasks to move. Rejects if
+   * the leader is unreachable.
+   */
   handOver(): Promise<void>;
-  /** Ends all tasks of this node, takes away what is left of them, and begins no other. */
+  /** Stops and removes all of this node's tasks, and starts no new ones. */
   end(): Promise<void>;
 }
 
-/** The assignments of a node that is not in the cluster: they never arrive. */
-export const NO_WORK: TaskRunnerOptions["work"] = { read: (_index, signal) => never(signal) };
+/** An assignment source that never delivers, for a node that is not in the cluster. */
+export const NO_WORK: TaskRunnerOptions["work"] = { read: (_index, signal) => rejectOnAbort(signal) };
 
 const WRITE = { datacenter: "", token: "" } as const;
 
-/** Runs what the cluster gives this node, until the scope closes. Tasks live on then. */
+/**
+ * Runs the tasks assigned to this node until the scope closes. The tasks keep running afterwards.
+ */
 export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promise<TaskRunner> {
   const { agent, nodeId, work, platform, logger, environment, engine, overlay, traffic } = options;
   const { config, ownBackend: backend } = agent;
-  const folder = folderOf(config, environment.userId);
+  const folder = getTaskDirectory(config, environment.userId);
   await platform.files.makeFolder(folder, { private: true });
   // Removing the package finds this node's containers and secrets by this ID.
   await platform.privateFiles.write(join(folder, "swarm-node-id"), Buffer.from(nodeId), { mode: 0o600, uid: -1, gid: -1 }).catch(passBugs);
@@ -74,40 +82,41 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     nodeId,
     address: config.advertiseAddr,
     networks: async (minIndex, signal) => {
-      const said = await networks(backend, { nodeId, minIndex, signal });
-      traffic.names.networks = said.value.networks.map(({ network }) => network);
-      return said;
+      const response = await fetchNodeNetworks(backend, { nodeId, minIndex, signal });
+      traffic.names.networks = response.value.networks.map(({ network }) => network);
+      return response;
     },
     attach: async (networkId, address) => (await backend.call("Swarm.Attach", { nodeId, networkId, address, options: WRITE })).address,
     detach: async (networkId, address) => backend.call("Swarm.Detach", { nodeId, networkId, address, options: WRITE }),
-    publish: (tunnelKey) => report(backend, { nodeId, statuses: [], tunnelKey }),
+    publish: (tunnelKey) => sendNodeReport(backend, { nodeId, statuses: [], tunnelKey }),
   });
   const nameServers = await options.nameServers;
-  let compared = false;
+  let reconciled = false;
   let ending = false;
-  let isDescribed = (): void => undefined;
-  const described = new Promise<void>((resolve) => (isDescribed = resolve));
+  let markDescribed = (): void => undefined;
+  const described = new Promise<void>((resolve) => (markDescribed = resolve));
   const runner = startRunner(scope, {
     nodeId,
     platform,
     logger: logger.named("runner"),
     port: {
       assignments: async (minIndex, signal) => {
-        const answer = await work.read(minIndex, signal);
-        if (!compared && answer.value.node !== undefined) {
-          await registrations.keepOnly(runningIn(answer.value.tasks));
-          compared = true;
+        const response = await work.read(minIndex, signal);
+        if (!reconciled && response.value.node !== undefined) {
+          await registrations.keepOnly(getRunningTaskIds(response.value.tasks));
+          reconciled = true;
         }
         // A removed node gets no more routes, so it must not keep serving the old ones.
-        if (answer.value.node === undefined) traffic.forget();
-        else traffic.setLocalTasks(answer.value.tasks);
-        return ending ? never(signal) : answer;
+        if (response.value.node === undefined) traffic.forget();
+        else traffic.setLocalTasks(response.value.tasks);
+        return ending ? rejectOnAbort(signal) : response;
       },
-      // The agent's name is that of its machine unless it was given another one: then several share a machine.
-      report: async ({ description, ...told }) => {
-        const whole = description && { ...withPaths(description, await traffic.path(), overlay), Hostname: agent.name };
-        const outcome = await report(backend, { ...told, description: whole });
-        if (outcome.known && whole !== undefined) isDescribed();
+      // Report the agent's name as the host name. It differs from the machine's if several agents
+      // share a machine.
+      report: async ({ description, ...fields }) => {
+        const fullDescription = description && { ...withDataPaths(description, await traffic.path(), overlay), Hostname: agent.name };
+        const outcome = await sendNodeReport(backend, { ...fields, description: fullDescription });
+        if (outcome.known && fullDescription !== undefined) markDescribed();
         return outcome;
       },
     },
@@ -129,16 +138,16 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     spareSandboxes: config.engine.spareSandboxes,
     processes: config.engine.processes ? environment : undefined,
   });
-  const teller = new LogSender({ nodeId, backend, runner, logger, clock: platform.clock, signal: scope.signal });
-  if (agent.pools !== undefined) scope.use(agent.pools.lan.onEvent((event) => teller.receive(event)));
+  const logSender = new LogSender({ nodeId, backend, runner, logger, clock: platform.clock, signal: scope.signal });
+  if (agent.pools !== undefined) scope.use(agent.pools.lan.onEvent((event) => logSender.receive(event)));
   const { clock } = platform;
   return {
     described,
     isIdle: () => runner.idle,
     async handOver() {
       const until = clock.now() + HAND_OVER_MS;
-      await report(backend, { nodeId, leaving: true, statuses: [] });
-      while (!runner.idle && clock.now() < until && !scope.closed) await pause(clock, HAND_OVER_LOOK_MS, scope.signal);
+      await sendNodeReport(backend, { nodeId, leaving: true, statuses: [] });
+      while (!runner.idle && clock.now() < until && !scope.closed) await pause(clock, HAND_OVER_POLL_MS, scope.signal);
     },
     async end() {
       ending = true;
@@ -150,8 +159,11 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
   };
 }
 
-/** Shows in the node's description where the kernel does more for services than usual, or less: by default it balances their addresses, and the agent their ports. */
-function withPaths(description: NodeDescription, published: TrafficPath, overlay: Overlay | undefined): NodeDescription {
+/**
+ * Adds non-default data paths to the node's description as plugins. By default the kernel balances
+ * virtual IPs and the agent proxies published ports.
+ */
+function withDataPaths(description: NodeDescription, published: TrafficPath, overlay: Overlay | undefined): NodeDescription {
   const { Engine } = description;
   const paths = [
     ...(published === "agent" ? [] : [{ Type: "Publish", Name: published }]),
@@ -160,19 +172,25 @@ function withPaths(description: NodeDescription, published: TrafficPath, overlay
   return paths.length === 0 ? description : { ...description, Engine: { ...Engine, Plugins: [...(Engine.Plugins ?? []), ...paths] } };
 }
 
-/** Those that are to run on. Others may have ended, or be about to, with nobody there to take them out of the catalog. */
-function runningIn(tasks: readonly TaskRow[]): ReadonlySet<string> {
+/**
+ * Returns the IDs of the tasks that should keep running. Others may have exited, or may exit,
+ * without being deregistered.
+ */
+function getRunningTaskIds(tasks: readonly TaskRow[]): ReadonlySet<string> {
   const running = tasks.filter(({ status, desiredState }) => status.state === "running" && (desiredState === "running" || desiredState === "complete"));
   return new Set(running.map(({ id }) => id));
 }
 
-/** Without a data directory it is one that the next agent at the same address finds: there it takes away what a killed one has left. */
-function folderOf({ dataDir, bindAddr, ports }: RuntimeConfig, userId: number): string {
+/**
+ * Returns the task directory. Without a data directory, the path depends on the agent's address, so
+ * that the next agent there can clean up after a crash.
+ */
+function getTaskDirectory({ dataDir, bindAddr, ports }: RuntimeConfig, userId: number): string {
   return dataDir === "" ? join(tmpdir(), `kvorum-${userId}-${bindAddr}-${ports.serfLan}`) : join(dataDir, "tasks");
 }
 
-/** Says nothing before the signal is given. */
-function never(signal: AbortSignal): Promise<never> {
+/** Returns a promise that only rejects, when the signal aborts. */
+function rejectOnAbort(signal: AbortSignal): Promise<never> {
   return new Promise((_, reject) => {
     const end = (): void => reject(new KvorumError("unavailable", "The tasks of this node have been stopped"));
     if (signal.aborted) end();

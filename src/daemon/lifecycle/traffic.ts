@@ -5,14 +5,17 @@ import type { RunningClient, RunningNode } from "../roles/index.ts";
 
 const WRITE = { datacenter: "", token: "" } as const;
 
-/** Where ports are published, and how: everywhere, unless the agent itself is to be reached from this machine alone. Then the kernel has nothing to bring. */
-export function publishing({ bindAddr, dataDir, engine }: RuntimeConfig): Pick<TrafficOptions, "file" | "hosts" | "firewall"> {
+/**
+ * Returns the settings for published ports. They listen on all addresses unless the agent is bound
+ * to loopback, in which case no firewall rules are needed.
+ */
+export function getPublishOptions({ bindAddr, dataDir, engine }: RuntimeConfig): Pick<TrafficOptions, "file" | "hosts" | "firewall"> {
   const file = dataDir === "" ? "" : join(dataDir, "traffic");
   if (/^127\.|^::1$/.test(bindAddr)) return { file, hosts: [bindAddr], firewall: undefined };
   return { file, hosts: ["::", "0.0.0.0"], firewall: { path: engine.publishPath, allowedCidrs: engine.taskPortAllowedCidrs } };
 }
 
-/** For the balancing of traffic: the cluster, asked in the name of a node. */
-export function trafficPort({ ownBackend }: RunningNode | RunningClient, nodeId: string): TrafficPort {
+/** Creates the client through which the load balancer fetches this node's routing changes. */
+export function createTrafficClient({ ownBackend }: RunningNode | RunningClient, nodeId: string): TrafficPort {
   return { nodeId, changes: async (request) => ownBackend.call("Swarm.Traffic", { ...request, nodeId, options: WRITE }) };
 }

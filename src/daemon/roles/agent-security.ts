@@ -4,12 +4,15 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { swarmGraceMs } from "./certificate-expiry.ts";
-import { authoritiesOf, certificateOf as certificateFilesOf } from "./https.ts";
+import { loadKeyPair as certificateFilesOf, loadCaCertificates } from "./https.ts";
 
-/** Certificates of a swarm's nodes are for names below this, whatever `domain` their agents answer DNS for. */
+/** The domain of the names in swarm node certificates, regardless of the DNS `domain` setting. */
 export const SWARM_DOMAIN = "swarm";
 
-/** A certificate that the cluster gave to an agent, with its key and whom to believe. Everything as PEM. */
+/**
+ * A certificate that the cluster issued to an agent, with its key and the CAs to trust, all in PEM
+ * format.
+ */
 export interface AgentIdentity {
   readonly authorities: readonly string[];
   readonly certificate: string;
@@ -18,8 +21,11 @@ export interface AgentIdentity {
 
 type TlsConfig = Pick<RuntimeConfig, "tls" | "dns" | "server"> & Partial<Pick<RuntimeConfig, "autoConfig">>;
 
-/** What an agent goes by, before a context of TLS is made of it. Certificates and keys as PEM. */
-interface Plan extends Omit<RpcSecurity, "context"> {
+/**
+ * The resolved TLS settings from which a TLS context is built. Certificates and keys are in PEM
+ * format.
+ */
+interface ResolvedTls extends Omit<RpcSecurity, "context"> {
   readonly authorities: readonly string[];
   readonly own: { readonly cert: string; readonly key: string } | undefined;
   readonly minVersion: TlsContextOptions["minVersion"];
@@ -29,79 +35,81 @@ interface Plan extends Omit<RpcSecurity, "context"> {
 }
 
 /**
- * How this agent speaks to others: as its configuration asks with the files named there, or, as a node of a swarm whose configuration asks for nothing, with the
- * certificate that the swarm gave it.
+ * Manages TLS for this agent's RPC connections. Uses the configured certificate files or, on a
+ * swarm node without TLS settings, the certificate issued by the swarm.
  */
 export class AgentSecurity {
   readonly #files: Files;
   #config: TlsConfig;
   #identity: AgentIdentity | undefined;
-  /** Of clients that got their certificates from the servers. */
-  #clusterAuthorities: readonly string[] = [];
-  #plan: Plan;
+  /** The cluster's CAs, which sign the certificates that servers issue to clients. */
+  #clusterCas: readonly string[] = [];
+  #resolved: ResolvedTls;
   #current: RpcSecurity;
   #rpc: Rpc | undefined;
 
-  private constructor({ files, config, identity }: Sources, plan: Plan) {
+  private constructor({ files, config, identity }: Sources, resolved: ResolvedTls) {
     this.#files = files;
     this.#config = config;
     this.#identity = identity;
-    this.#plan = plan;
-    this.#current = securityOf(plan);
+    this.#resolved = resolved;
+    this.#current = buildRpcSecurity(resolved);
   }
 
-  /** Rejects with `config`, in Consul's words where it has them. */
+  /** Loads the TLS settings. Rejects with `config`, using Consul's message where there is one. */
   static async open(config: TlsConfig, files: Files, identity?: AgentIdentity): Promise<AgentSecurity> {
     const sources = { config, files, identity };
-    return new AgentSecurity(sources, await planOf(sources));
+    return new AgentSecurity(sources, await resolveTls(sources));
   }
 
   get current(): RpcSecurity {
     return this.#current;
   }
 
-  /** The certificate that the cluster gave to this agent, if it did. */
+  /** The certificate that the cluster issued to this agent, if any. */
   get identity(): AgentIdentity | undefined {
     return this.#identity;
   }
 
-  /** `auto_encrypt.allow_tls`: clients get certificates without a word about who they are. */
-  get givesToEverybody(): boolean {
+  /** Whether unauthenticated clients can obtain certificates (`auto_encrypt.allow_tls`). */
+  get allowsAutoEncrypt(): boolean {
     return this.#config.tls.givesCertificates && this.#current.givesCertificates;
   }
 
-  /** Whom this agent believes besides the cluster's own authorities, as PEM: those of its configuration. */
-  get ownAuthorities(): readonly string[] {
-    return this.#plan.domain === SWARM_DOMAIN ? [] : this.#plan.authorities.filter((authority) => !this.#clusterAuthorities.includes(authority));
+  /** Additional trusted CA certificates from the agent's configuration, in PEM format. */
+  get configuredCas(): readonly string[] {
+    return this.#resolved.domain === SWARM_DOMAIN ? [] : this.#resolved.authorities.filter((authority) => !this.#clusterCas.includes(authority));
   }
 
-  /** The connections of this port follow all changes from now on. */
+  /** Applies all future TLS changes to this RPC transport. */
   attach(rpc: Rpc): void {
     this.#rpc = rpc;
   }
 
-  /** Prepares for another configuration; what it gives takes it over. Rejects with `config`. */
+  /**
+   * Validates a new configuration and returns a function that applies it. Rejects with `config`.
+   */
   async prepare(config: TlsConfig): Promise<() => void> {
-    const plan = await planOf({ config, files: this.#files, identity: this.#identity, clusterAuthorities: this.#clusterAuthorities });
-    const next = deepEqual(plan, this.#plan) ? undefined : securityOf(plan);
+    const resolved = await resolveTls({ config, files: this.#files, identity: this.#identity, clusterAuthorities: this.#clusterCas });
+    const next = deepEqual(resolved, this.#resolved) ? undefined : buildRpcSecurity(resolved);
     return () => {
       this.#config = config;
       if (next === undefined) return;
-      this.#plan = plan;
+      this.#resolved = resolved;
       this.#current = next;
       this.#rpc?.secure(next);
     };
   }
 
-  /** Shows another certificate. Rejects with `config`. */
+  /** Switches to a new certificate. Rejects with `config`. */
   async identify(identity: AgentIdentity): Promise<void> {
     this.#identity = identity;
     (await this.prepare(this.#config))();
   }
 
-  /** Believes certificates that the cluster's own authorities signed, where clients may have such. */
+  /** Trusts the cluster's own CAs, if this server issues certificates to clients. */
   async trust(authorities: readonly string[]): Promise<void> {
-    this.#clusterAuthorities = authorities;
+    this.#clusterCas = authorities;
     (await this.prepare(this.#config))();
   }
 }
@@ -113,30 +121,30 @@ interface Sources {
   readonly clusterAuthorities?: readonly string[];
 }
 
-async function planOf({ config, files, identity, clusterAuthorities = [] }: Sources): Promise<Plan> {
+async function resolveTls({ config, files, identity, clusterAuthorities = [] }: Sources): Promise<ResolvedTls> {
   const { tls, dns, autoConfig } = config;
   const { minVersion, ciphers, preferOurCiphers, verifyIncoming, verifyOutgoing, verifyServerHostname, autoEncrypt } = tls;
   const givesCertificates = tls.givesCertificates || autoConfig?.authorization !== undefined;
   const common = { minVersion, ciphers, preferOurCiphers, domain: dns.domain };
-  const given = identity === undefined ? undefined : { cert: identity.certificate, key: identity.key };
+  const issued = identity === undefined ? undefined : { cert: identity.certificate, key: identity.key };
   if (identity !== undefined && !autoEncrypt && !verifyIncoming && !verifyOutgoing) {
-    const everything = { verifyIncoming: true, verifyOutgoing: true, verifyServerHostname: true, givesCertificates: false };
-    return { ...common, ...everything, domain: SWARM_DOMAIN, authorities: identity.authorities, own: given, hasGrace: true };
+    const verifyAll = { verifyIncoming: true, verifyOutgoing: true, verifyServerHostname: true, givesCertificates: false };
+    return { ...common, ...verifyAll, domain: SWARM_DOMAIN, authorities: identity.authorities, own: issued, hasGrace: true };
   }
-  const configured = (await authoritiesOf(tls, files)).map(String);
+  const configured = (await loadCaCertificates(tls, files)).map(String);
   const fromFiles = await certificateFilesOf(tls, files);
-  const own = autoEncrypt && given !== undefined ? given : fromFiles && { cert: String(fromFiles.cert), key: String(fromFiles.key) };
-  check(config, { authorities: configured.length, own: own !== undefined });
+  const own = autoEncrypt && issued !== undefined ? issued : fromFiles && { cert: String(fromFiles.cert), key: String(fromFiles.key) };
+  validateTlsConfig(config, { authorities: configured.length, own: own !== undefined });
   const authorities = [...configured, ...(autoEncrypt ? (identity?.authorities ?? []) : []), ...(givesCertificates ? clusterAuthorities : [])];
   const rules = { verifyIncoming, verifyOutgoing: verifyOutgoing || autoEncrypt, verifyServerHostname, givesCertificates };
   return { ...common, ...rules, authorities: [...new Set(authorities)], own, hasGrace: false };
 }
 
-/** Throws `config`. */
-function check({ tls, server }: TlsConfig, has: { readonly authorities: number; readonly own: boolean }): void {
+/** Throws `config` if the TLS settings are inconsistent. */
+function validateTlsConfig({ tls, server }: TlsConfig, has: { readonly authorities: number; readonly own: boolean }): void {
   const { verifyIncoming, verifyOutgoing, autoEncrypt } = tls;
-  const fail = (why: string): never => {
-    throw new KvorumError("config", why);
+  const fail = (reason: string): never => {
+    throw new KvorumError("config", reason);
   };
   if (autoEncrypt && server) fail("auto_encrypt.tls can only be used on a client.");
   if (has.authorities === 0 && verifyIncoming) fail("VerifyIncoming set but no CA certificates were provided");
@@ -145,7 +153,7 @@ function check({ tls, server }: TlsConfig, has: { readonly authorities: number; 
     fail("VerifyIncoming requires either a Cert and Key pair in the configuration file, or auto_encrypt/auto_config be enabled");
 }
 
-function securityOf({ authorities, own, minVersion, ciphers, preferOurCiphers, hasGrace, ...rules }: Plan): RpcSecurity {
+function buildRpcSecurity({ authorities, own, minVersion, ciphers, preferOurCiphers, hasGrace, ...rules }: ResolvedTls): RpcSecurity {
   if (authorities.length === 0 && own === undefined) return { ...rules, context: undefined };
   const pems = { authorities: authorities.map((pem) => Buffer.from(pem)), own: own && { cert: Buffer.from(own.cert), key: Buffer.from(own.key) } };
   return { ...rules, context: new TlsContext({ ...pems, minVersion, ciphers, preferOurCiphers, graceMs: hasGrace ? swarmGraceMs : undefined }) };

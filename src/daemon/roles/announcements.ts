@@ -3,31 +3,37 @@ import type { RaftNode } from "../../cluster/raft/index.ts";
 import type { StateHub } from "../../server/index.ts";
 import { type StateStore, WatchSet } from "../../server/state/index.ts";
 
-/** Says which cluster this server is of, so that the pools of two clusters stay apart. */
+/**
+ * Advertises this server's cluster ID in its gossip tags, so that the pools of different clusters
+ * do not merge.
+ */
 export function announceCluster(lan: Gossip, state: StateStore): Disposable {
-  let armed: Disposable;
-  const look = (): void => {
+  let subscription: Disposable;
+  const update = (): void => {
     const watch = new WatchSet();
     const id = state.swarm.cluster(watch).value?.id;
-    armed = watch.wait(look);
+    subscription = watch.wait(update);
     const { tags } = lan.localMember();
     if (id !== undefined && tags.get(CLUSTER_TAG) !== id && !lan.stopped) lan.setTags(new Map([...tags, [CLUSTER_TAG, id]]));
   };
-  look();
-  return { [Symbol.dispose]: () => armed[Symbol.dispose]() };
+  update();
+  return { [Symbol.dispose]: () => subscription[Symbol.dispose]() };
 }
 
-/** Says who leads. */
+/** Broadcasts a new-leader event when this server becomes the leader. */
 export function announceLeader(lan: Gossip, raft: RaftNode): Disposable {
-  let told = -1;
+  let announcedTerm = -1;
   return raft.onLeadership(({ role, term }) => {
-    if (role !== "leader" || told === term || lan.stopped) return;
-    told = term;
+    if (role !== "leader" || announcedTerm === term || lan.stopped) return;
+    announcedTerm = term;
     lan.fireEvent(NEW_LEADER_EVENT, Buffer.from(lan.name));
   });
 }
 
-/** Agents take a new leader for a reason to compare the whole catalog with what they have: after a restore, it is an older one. */
+/**
+ * Broadcasts a new-leader event after a snapshot restore, so that agents run a full sync against
+ * the older catalog.
+ */
 export function announceRestore(lan: Gossip, raft: RaftNode, hub: StateHub): Disposable {
   return hub.onReplaced(() => {
     if (raft.status().role === "leader" && !lan.stopped) lan.fireEvent(NEW_LEADER_EVENT, Buffer.from(lan.name));

@@ -1,90 +1,91 @@
 import { join } from "node:path";
 import { splitJoinAddress } from "../../cluster/gossip/index.ts";
 import { Rpc, type SigningRequest } from "../../cluster/rpc/index.ts";
-import { createRequest, isOver } from "../../lib/pki/index.ts";
+import { createCsr, isCertificateExpired } from "../../lib/pki/index.ts";
 import { type Files, formatAddress, pause } from "../../lib/platform/index.ts";
 import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
 import type { Definition } from "../config/index.ts";
 import { type AgentIdentity, AgentSecurity } from "./agent-security.ts";
-import { agentIdOf } from "./identity.ts";
-import { INTRODUCTION_AGAIN_MAX_MS, INTRODUCTION_AGAIN_MS } from "./limits.ts";
+import { loadAgentId } from "./identity.ts";
+import { AUTO_CONFIG_RETRY_MAX_MS, AUTO_CONFIG_RETRY_MS } from "./limits.ts";
 import type { NodeOptions, NodePlatform } from "./options.ts";
-import { StartEnded } from "./stopping.ts";
+import { StartupAbortedError } from "./shutdown.ts";
 
 const FILE = "auto-config.json";
 const SERVER_PORT = 8300;
 
-/** What the servers gave to an agent that came with a signed token. */
-export interface Introduced {
-  /** Counts more than the agent's own files. */
+/** The settings and certificate that the servers return to an agent with a valid intro token. */
+export interface AutoConfigResult {
+  /** These take precedence over the agent's configuration files. */
   readonly settings: Definition;
   readonly identity: AgentIdentity;
 }
 
-export interface IntroductionOptions extends Pick<NodeOptions, "config" | "platform" | "encryption"> {
+export interface AutoConfigOptions extends Pick<NodeOptions, "config" | "platform" | "encryption"> {
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
 /**
- * `auto_config` of a client: what the servers gave it before, as long as that certificate is good, or what they give it now. Tries until one of them does. Rejects
- * with `config` without a token, and with `StartEnded` when a signal comes meanwhile.
+ * Runs `auto_config` on a client. Returns the stored result while its certificate is valid, and
+ * otherwise retries the servers until one responds. Rejects with `config` if there is no intro
+ * token, and with `StartupAbortedError` on a signal.
  */
-export async function introduce(options: IntroductionOptions): Promise<Introduced> {
+export async function runAutoConfig(options: AutoConfigOptions): Promise<AutoConfigResult> {
   const { config, platform } = options;
-  const kept = await readKept(platform.files, config.dataDir);
-  if (kept !== undefined && !isOver(kept.identity.certificate, platform.clock.wall())) return kept;
+  const stored = await readStoredResult(platform.files, config.dataDir);
+  if (stored !== undefined && !isCertificateExpired(stored.identity.certificate, platform.clock.wall())) return stored;
   await using scope = new Scope();
-  const ended = endedBySignal(platform, scope);
-  const id = await agentIdOf(options, scope);
-  // Without a certificate of its own, as a client with `auto_encrypt` is.
+  const ended = abortOnSignal(platform, scope);
+  const id = await loadAgentId(options, scope);
+  // Connect without a client certificate, as with `auto_encrypt`.
   const security = await AgentSecurity.open({ ...config, tls: { ...config.tls, autoEncrypt: true } }, platform.files);
   const rpc = scope.use(
     await Rpc.start({ platform, id, name: config.nodeName, datacenter: config.datacenter, bind: "", advertise: "", security: security.current }),
   );
   const logger = platform.log.logger.named("auto_config");
-  for (let pauseMs = INTRODUCTION_AGAIN_MS; ; pauseMs = Math.min(2 * pauseMs, INTRODUCTION_AGAIN_MAX_MS)) {
-    const introduction = { node: config.nodeName, token: await tokenOf(options) };
-    for (const address of await addressesOf(options)) {
+  for (let pauseMs = AUTO_CONFIG_RETRY_MS; ; pauseMs = Math.min(2 * pauseMs, AUTO_CONFIG_RETRY_MAX_MS)) {
+    const introduction = { node: config.nodeName, token: await readIntroToken(options) };
+    for (const address of await resolveServerAddresses(options)) {
       try {
-        const introduced = await ask(rpc, { address, introduction, id });
-        await keepIntroduced(platform.files, config.dataDir, introduced);
-        logger.info("Got settings from the servers", { server: address });
-        return introduced;
+        const result = await requestAutoConfig(rpc, { address, introduction, id });
+        await saveResult(platform.files, config.dataDir, result);
+        logger.info("Received auto_config settings", { server: address });
+        return result;
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
-        logger.error("No settings from server", { server: address, error: messageOf(error) });
+        logger.error("Failed to get auto_config settings from server", { server: address, error: messageOf(error) });
       }
-      if (ended.reason !== undefined) throw new StartEnded(ended.reason);
+      if (ended.reason !== undefined) throw new StartupAbortedError(ended.reason);
     }
     await pause(platform.clock, pauseMs, ended.signal);
-    if (ended.reason !== undefined) throw new StartEnded(ended.reason);
+    if (ended.reason !== undefined) throw new StartupAbortedError(ended.reason);
   }
 }
 
-/** Keeps the certificate that took the place of the one before. */
-export async function keepRenewedIdentity(files: Files, dataDir: string, identity: AgentIdentity): Promise<void> {
-  const kept = await readKept(files, dataDir);
-  if (kept !== undefined) await keepIntroduced(files, dataDir, { ...kept, identity });
+/** Stores a renewed certificate in the auto-config file. */
+export async function saveRenewedIdentity(files: Files, dataDir: string, identity: AgentIdentity): Promise<void> {
+  const stored = await readStoredResult(files, dataDir);
+  if (stored !== undefined) await saveResult(files, dataDir, { ...stored, identity });
 }
 
-interface Asked {
+interface AutoConfigRequest {
   readonly address: string;
   readonly introduction: NonNullable<SigningRequest["introduction"]>;
   readonly id: string;
 }
 
-async function ask(rpc: Rpc, { address, introduction, id }: Asked): Promise<Introduced> {
-  const { request, key } = await createRequest();
+async function requestAutoConfig(rpc: Rpc, { address, introduction, id }: AutoConfigRequest): Promise<AutoConfigResult> {
+  const { request, key } = await createCsr();
   const { settings = {}, ...signed } = await rpc.requestCertificate(address, request, introduction);
   return { settings: { ...(settings as Definition), node_id: id }, identity: { ...signed, key } };
 }
 
-/** The setting, else its file, else the environment. */
-async function tokenOf({ config: { autoConfig }, platform, env }: IntroductionOptions): Promise<string> {
-  const given = autoConfig.introToken || env["CONSUL_INTRO_TOKEN"];
-  if (given) return given;
+/** Returns the intro token from the configuration, the environment or the token file. */
+async function readIntroToken({ config: { autoConfig }, platform, env }: AutoConfigOptions): Promise<string> {
+  const configured = autoConfig.introToken || env["CONSUL_INTRO_TOKEN"];
+  if (configured) return configured;
   const file = autoConfig.introTokenFile || env["CONSUL_INTRO_TOKEN_FILE"];
   if (!file) {
     const ways = "auto_config.intro_token, auto_config.intro_token_file or the CONSUL_INTRO_TOKEN environment variable";
@@ -95,36 +96,36 @@ async function tokenOf({ config: { autoConfig }, platform, env }: IntroductionOp
   return token;
 }
 
-async function addressesOf({ config, platform }: IntroductionOptions): Promise<readonly string[]> {
+async function resolveServerAddresses({ config, platform }: AutoConfigOptions): Promise<readonly string[]> {
   const logger = platform.log.logger.named("auto_config");
   const each = config.autoConfig.serverAddresses.map(async (text) => {
     const { host, port } = splitJoinAddress(text, SERVER_PORT);
     try {
       return (await platform.network.resolve(host)).map((ip) => formatAddress(ip, port));
     } catch (error) {
-      logger.warn("Cannot find server", { server: text, error: messageOf(error) });
+      logger.warn("Failed to resolve server address", { server: text, error: messageOf(error) });
       return [];
     }
   });
   return [...new Set((await Promise.all(each)).flat())];
 }
 
-async function readKept(files: Files, dataDir: string): Promise<Introduced | undefined> {
+async function readStoredResult(files: Files, dataDir: string): Promise<AutoConfigResult | undefined> {
   const text = dataDir === "" ? undefined : (await files.read(join(dataDir, FILE)))?.toString("utf8");
   try {
-    const kept = text === undefined ? undefined : (JSON.parse(text) as Partial<Introduced>);
-    // Consul has a file of this name too, with other things in it.
-    return kept?.settings === undefined || kept.identity === undefined ? undefined : { settings: kept.settings, identity: kept.identity };
+    const stored = text === undefined ? undefined : (JSON.parse(text) as Partial<AutoConfigResult>);
+    // Consul writes a file with the same name but different contents.
+    return stored?.settings === undefined || stored.identity === undefined ? undefined : { settings: stored.settings, identity: stored.identity };
   } catch {
-    return undefined; // the servers are asked again
+    return undefined; // request the settings again
   }
 }
 
-async function keepIntroduced(files: Files, dataDir: string, introduced: Introduced): Promise<void> {
-  if (dataDir !== "") await files.replace(join(dataDir, FILE), Buffer.from(`${JSON.stringify(introduced, undefined, 2)}\n`));
+async function saveResult(files: Files, dataDir: string, result: AutoConfigResult): Promise<void> {
+  if (dataDir !== "") await files.replace(join(dataDir, FILE), Buffer.from(`${JSON.stringify(result, undefined, 2)}\n`));
 }
 
-function endedBySignal({ signals }: NodePlatform, scope: Scope): { readonly signal: AbortSignal; readonly reason: "interrupt" | "terminate" | undefined } {
+function abortOnSignal({ signals }: NodePlatform, scope: Scope): { readonly signal: AbortSignal; readonly reason: "interrupt" | "terminate" | undefined } {
   const end = new AbortController();
   let reason: "interrupt" | "terminate" | undefined;
   const watch = signals?.onSignal((signal) => {

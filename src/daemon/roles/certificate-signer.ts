@@ -1,5 +1,5 @@
 import type { CertificateSigner, Rpc, SignedCertificate, SigningRequest } from "../../cluster/rpc/index.ts";
-import { type IssueRequest, sign } from "../../lib/pki/index.ts";
+import { type IssueRequest, signCsr } from "../../lib/pki/index.ts";
 import type { Clock, TlsPeer } from "../../lib/platform/index.ts";
 import { inBackground } from "../../lib/util/background.ts";
 import { KvorumError, messageOf } from "../../lib/util/errors.ts";
@@ -7,29 +7,32 @@ import { agentAuthorityOf, type ClusterRow, type NodeRole, trustedAuthorities } 
 import { type StateStore, type SwarmView, WatchSet } from "../../server/state/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { type AgentSecurity, SWARM_DOMAIN } from "./agent-security.ts";
+import type { AutoConfigServer } from "./auto-config-server.ts";
 import { certificateLifeMs } from "./certificate-expiry.ts";
-import type { Introductions } from "./introductions.ts";
 import type { NodePlatform } from "./options.ts";
 
-/** Whom a certificate of the cluster's own authority is for. */
+/** The agent for which the cluster's CA issues a certificate. */
 export interface CertifiedAgent {
   readonly agentId: string;
   readonly role: NodeRole;
   readonly clusterId: string;
   readonly datacenter: string;
   readonly domain: string;
-  /** Milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly now: number;
   readonly lifeMs: number;
 }
 
-/** What the cluster decides about each certificate that it issues. */
-export function issuedBy({ id, spec }: ClusterRow): Pick<CertifiedAgent, "clusterId" | "lifeMs"> {
+/** Returns the cluster ID and lifetime to use for new certificates. */
+export function getIssuanceSettings({ id, spec }: ClusterRow): Pick<CertifiedAgent, "clusterId" | "lifeMs"> {
   return { clusterId: id, lifeMs: certificateLifeMs(spec.CAConfig.NodeCertExpiry) };
 }
 
-/** What a certificate says of an agent: by its names others tell servers from clients (`verify_server_hostname`). */
-export function certificateOf({ agentId, role, clusterId, datacenter, domain, now, lifeMs }: CertifiedAgent): IssueRequest {
+/**
+ * Builds the fields of an agent's certificate. Its DNS name distinguishes servers from clients
+ * (`verify_server_hostname`).
+ */
+export function buildIssueRequest({ agentId, role, clusterId, datacenter, domain, now, lifeMs }: CertifiedAgent): IssueRequest {
   const kind = role === "manager" ? "server" : "client";
   return {
     subject: { commonName: agentId, unit: `swarm-${role}`, organization: clusterId },
@@ -44,50 +47,67 @@ export interface SignerOptions {
   readonly clock: Pick<Clock, "wall">;
   readonly datacenter: string;
   readonly domain: string;
-  /** Clients that show no certificate get one too. `auto_encrypt.allow_tls`. */
+  /** Returns whether clients without a certificate may obtain one (`auto_encrypt.allow_tls`). */
   readonly givesToClients: () => boolean;
-  /** Gives settings to an agent with a signed token. Rejects with `permission-denied`. `auto_config.authorization` */
-  readonly introductions: Introductions | undefined;
-  /** Whom this server believes besides the cluster's own authority, as PEM. */
+  /**
+   * Returns settings to agents with a valid intro token, and rejects others with
+   * `permission-denied` (`auto_config.authorization`).
+   */
+  readonly introductions: AutoConfigServer | undefined;
+  /** Returns the CAs that this server trusts in addition to the cluster's own, in PEM format. */
   readonly authorities: () => readonly string[];
 }
 
-/** Signs for nodes of the swarm, as what the cluster wants them to be, and for clients where that is allowed. */
-export function certificateSigner(options: SignerOptions): CertificateSigner {
+/**
+ * Creates the signer that issues certificates to swarm nodes for their desired role, and to clients
+ * if that is enabled.
+ */
+export function createCertificateSigner(options: SignerOptions): CertificateSigner {
   const { view, clock, datacenter, domain, authorities } = options;
   return async ({ request, agentId, introduction }, caller) => {
     const { cluster, nodes } = view();
-    if (cluster === undefined) throw new KvorumError("unavailable", "The cluster has no authority yet");
-    refuseServersId(nodes, { agentId, caller });
+    if (cluster === undefined) throw new KvorumError("unavailable", "The cluster has no CA yet");
+    rejectServerImpersonation(nodes, { agentId, caller });
     if (introduction !== undefined) {
-      const settings = await introducedBy(options, introduction, caller);
-      const about = certificateOf({ agentId, role: "worker", domain, ...issuedBy(cluster), datacenter, now: clock.wall() });
-      return { ...shownIn(cluster, await sign(agentAuthorityOf(cluster), request, about), authorities()), settings };
+      const settings = await getAutoConfigSettings(options, introduction, caller);
+      const fields = buildIssueRequest({ agentId, role: "worker", domain, ...getIssuanceSettings(cluster), datacenter, now: clock.wall() });
+      return { ...toSignedCertificate(cluster, await signCsr(agentAuthorityOf(cluster), request, fields), authorities()), settings };
     }
     const node = [...nodes.entries()].map(([, row]) => row).find((row) => row.agentId === caller?.name);
-    const known = node !== undefined && caller?.fault === undefined && node.agentId === agentId;
-    if (!known && !mayBeClient(options, { agentId, caller }))
+    const isSwarmNode = node !== undefined && caller?.fault === undefined && node.agentId === agentId;
+    if (!isSwarmNode && !mayBeClient(options, { agentId, caller }))
       throw new KvorumError("permission-denied", "No certificates are given to clients here (auto_encrypt.allow_tls)");
-    const about = known ? { agentId, role: node.spec.Role, domain: SWARM_DOMAIN } : { agentId, role: "worker" as const, domain };
-    const certificate = await sign(agentAuthorityOf(cluster), request, certificateOf({ ...about, ...issuedBy(cluster), datacenter, now: clock.wall() }));
-    return shownIn(cluster, certificate, authorities());
+    const fields = isSwarmNode ? { agentId, role: node.spec.Role, domain: SWARM_DOMAIN } : { agentId, role: "worker" as const, domain };
+    const certificate = await signCsr(
+      agentAuthorityOf(cluster),
+      request,
+      buildIssueRequest({ ...fields, ...getIssuanceSettings(cluster), datacenter, now: clock.wall() }),
+    );
+    return toSignedCertificate(cluster, certificate, authorities());
   };
 }
 
-/** A certificate as an agent shows it, and whom that agent is to believe. */
-export function shownIn(cluster: ClusterRow, certificate: string, others: readonly string[] = []): SignedCertificate {
+/** Returns the certificate chain that an agent presents and the CAs that it should trust. */
+export function toSignedCertificate(cluster: ClusterRow, certificate: string, others: readonly string[] = []): SignedCertificate {
   return { certificate: certificate + (cluster.rotation?.crossSigned ?? ""), authorities: [...new Set([...trustedAuthorities(cluster), ...others])] };
 }
 
-/** An agent says itself who it is. With a certificate of a server's id it could ask for that server's own next. A client that is being promoted is none yet. */
-function refuseServersId(nodes: SwarmView["nodes"], { agentId, caller }: { readonly agentId: string; readonly caller: TlsPeer | undefined }): void {
+/**
+ * Rejects a request that claims a server's agent ID without proof. With such a certificate, the
+ * caller could obtain that server's next one. A client that is still being promoted does not count
+ * as a server.
+ */
+function rejectServerImpersonation(nodes: SwarmView["nodes"], { agentId, caller }: { readonly agentId: string; readonly caller: TlsPeer | undefined }): void {
   if (caller?.fault === undefined && caller?.name === agentId) return;
   for (const [, node] of nodes.entries())
     if (node.agentId === agentId && node.spec.Role === "manager" && node.observedRole !== "worker")
       throw new KvorumError("permission-denied", `Agent ID ${agentId} belongs to server ${node.agentName}`);
 }
 
-/** One without a certificate, where everybody is given one, or with the one that it was given as a client before. */
+/**
+ * Reports whether the caller may get a client certificate: either anyone may, or the caller is
+ * renewing its own.
+ */
 function mayBeClient(
   { givesToClients, introductions }: SignerOptions,
   { agentId, caller }: { readonly agentId: string; readonly caller: TlsPeer | undefined },
@@ -97,49 +117,49 @@ function mayBeClient(
   return renews || givesToClients();
 }
 
-/** What it gives is secret, so nobody gets it in plain text. */
-async function introducedBy(
+/** Returns the `auto_config` settings. Requires TLS, because they contain secrets. */
+async function getAutoConfigSettings(
   { introductions }: SignerOptions,
   introduction: NonNullable<SigningRequest["introduction"]>,
   caller: TlsPeer | undefined,
 ): Promise<Readonly<Record<string, unknown>>> {
   if (introductions === undefined) throw new KvorumError("permission-denied", "Permission denied: Auto Config is disabled");
   if (caller === undefined) throw new KvorumError("permission-denied", "Permission denied: settings are given by TLS alone");
-  return introductions.settingsFor(introduction);
+  return introductions.getSettings(introduction);
 }
 
-export interface GivingOptions {
+export interface CertificateServiceOptions {
   readonly config: RuntimeConfig;
   readonly platform: NodePlatform;
   readonly rpc: Rpc;
   readonly security: AgentSecurity;
   readonly state: StateStore;
-  readonly introductions: Introductions | undefined;
+  readonly introductions: AutoConfigServer | undefined;
 }
 
-/** A server signs for those who ask, and believes what the cluster's authority has signed. */
-export function giveCertificates({ config, platform, rpc, security, state, introductions }: GivingOptions): Disposable {
+/** Makes a server handle signing requests and trust the cluster's CAs. */
+export function serveCertificateRequests({ config, platform, rpc, security, state, introductions }: CertificateServiceOptions): Disposable {
   const logger = platform.log.logger.named("server");
   rpc.signCertificates(
-    certificateSigner({
+    createCertificateSigner({
       view: () => state.swarm.view(),
       clock: platform.clock,
       datacenter: config.datacenter,
       domain: config.dns.domain,
-      givesToClients: () => security.givesToEverybody,
+      givesToClients: () => security.allowsAutoEncrypt,
       introductions,
-      authorities: () => security.ownAuthorities,
+      authorities: () => security.configuredCas,
     }),
   );
-  let armed: Disposable | undefined;
-  const look = (): void => {
+  let subscription: Disposable | undefined;
+  const update = (): void => {
     const watch = new WatchSet();
     state.swarm.watch(watch, "clusters");
-    armed = watch.wait(look);
+    subscription = watch.wait(update);
     const { cluster } = state.swarm.view();
     if (cluster !== undefined)
-      inBackground(security.trust(trustedAuthorities(cluster)), (error) => logger.warn("Cannot believe the cluster's authority", { error: messageOf(error) }));
+      inBackground(security.trust(trustedAuthorities(cluster)), (error) => logger.warn("Failed to trust the cluster's CA", { error: messageOf(error) }));
   };
-  look();
-  return { [Symbol.dispose]: () => armed?.[Symbol.dispose]() };
+  update();
+  return { [Symbol.dispose]: () => subscription?.[Symbol.dispose]() };
 }

@@ -5,35 +5,36 @@ import { oneAtATime } from "../../lib/util/one-at-a-time.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { Backend } from "../../model/index.ts";
 import { buildCallerPolicy } from "./access/caller-policy.ts";
-import { ownTokenOn } from "./access/tokened.ts";
+import { createAgentTokenBackend } from "./access/default-token.ts";
 import { type AgentIdentity, AgentSecurity } from "./agent-security.ts";
-import { keepRenewedIdentity } from "./auto-config.ts";
-import { agentIdOf, keepIdentity, requestIdentity } from "./identity.ts";
-import { type AgentInterfaces, openInterfaces } from "./interfaces.ts";
-import { beginJoins } from "./joins.ts";
+import { saveRenewedIdentity } from "./auto-config.ts";
+import { type AgentComponents, startAgentComponents } from "./components.ts";
+import { loadAgentId, requestIdentity, runCertificateRenewal } from "./identity.ts";
+import { startJoins } from "./joins.ts";
 import { leavePools } from "./leave.ts";
 import { REBALANCE_MS, REBALANCE_SPREAD_MS } from "./limits.ts";
-import { LiveSettings } from "./live.ts";
+import { LiveSettings } from "./live-settings.ts";
 import type { NodeOptions, Pools, RunningClient } from "./options.ts";
-import { agentOf } from "./pool-agents.ts";
+import { toPoolAgent } from "./pool-agents.ts";
 import { openPools } from "./pools.ts";
 import { reload } from "./reload.ts";
 import { RemoteBackend } from "./remote-backend.ts";
 import { ServerList } from "./server-list.ts";
-import { Stopping } from "./stopping.ts";
+import { ShutdownController } from "./shutdown.ts";
 
 /**
- * Starts an agent that is no server: it keeps who it is, a pool and an HTTP API, and asks the servers that the pool knows.
- * Rejects with `config` where gossip is off, since it could find nobody, and as `startNode` does.
+ * Starts a client agent, which has a node ID, a gossip pool and an HTTP API, and forwards requests
+ * to the servers in the pool. Rejects with `config` if gossip is disabled, and otherwise as
+ * `startNode` does.
  */
 export async function startClient(options: NodeOptions): Promise<RunningClient> {
   const { config, platform } = options;
   const logger = platform.log.logger.named("client");
   const scope = new Scope((name, error) => logger.error("Task failed", { task: name, error: messageOf(error) }));
-  const stopping = new Stopping(scope, platform.log.logger);
+  const stopping = new ShutdownController(scope, platform.log.logger);
   stopping.listen(platform.signals, config);
   try {
-    const id = await agentIdOf(options, scope);
+    const id = await loadAgentId(options, scope);
     stopping.checkpoint();
     const security = await AgentSecurity.open(config, platform.files, options.identity);
     const rpc = scope.use(
@@ -47,7 +48,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
     scope.use(pools.lan);
     stopping.checkpoint();
     const servers = new ServerList(platform.random);
-    scope.use(follow(pools, servers, options));
+    scope.use(trackServers(pools, servers, options));
     const remote = new RemoteBackend({
       rpc,
       servers,
@@ -55,16 +56,16 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       datacenter: config.datacenter,
       holdMs: config.rpcHoldTimeoutMs,
       defaultWaitMs: config.defaultQueryTimeMs,
-      nobody: () => new KvorumError("internal", "No known Consul servers"),
+      noServersError: () => new KvorumError("internal", "No known Consul servers"),
     });
-    const client = describe(options, { id, pools, servers, backend: live.limited(remote), live, stopping, security, rpc });
-    client.opened(await openInterfaces(client, options, scope));
+    const client = createRunningClient(options, { id, pools, servers, backend: live.withRateLimit(remote), live, stopping, security, rpc });
+    client.opened(await startAgentComponents(client, options, scope));
     stopping.checkpoint();
     if (config.tls.autoEncrypt)
-      scope.spawn("certificate", (signal) => keepIdentity(client, { clock: platform.clock, logger, store: storeOf(options) }, signal));
-    await beginJoins({ config, platform, pools, scope, giveUp: () => stopping.begin("not-joined") });
+      scope.spawn("certificate", (signal) => runCertificateRenewal(client, { clock: platform.clock, logger, store: createIdentityStore(options) }, signal));
+    await startJoins({ config, platform, pools, scope, giveUp: () => stopping.begin("not-joined") });
     stopping.checkpoint();
-    stopping.serves({ depart: () => leavePools(pools), reload: () => client.reload(), beforeStop: options.beforeStop });
+    stopping.markStarted({ depart: () => leavePools(pools), reload: () => client.reload(), beforeStop: options.beforeStop });
     logger.info("Client started", { id, name: config.nodeName, address: pools.lan.address });
     return client;
   } catch (error) {
@@ -72,11 +73,14 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
   }
 }
 
-/** Keeps the list of servers as the pool has them, and now and then in another order, so that clients spread over servers that came back. */
-function follow({ lan }: Pools, servers: ServerList, { config, platform }: NodeOptions): Disposable {
+/**
+ * Keeps the server list in sync with the pool, and shuffles it periodically so that clients
+ * rebalance onto servers that have returned.
+ */
+function trackServers({ lan }: Pools, servers: ServerList, { config, platform }: NodeOptions): Disposable {
   const { clock, random } = platform;
-  const look = (): void => {
-    const agents = lan.members().flatMap((member) => agentOf(member, config.datacenter, clock.now()) ?? []);
+  const update = (): void => {
+    const agents = lan.members().flatMap((member) => toPoolAgent(member, config.datacenter, clock.now()) ?? []);
     servers.update(agents.filter(({ server, status }) => server && status === "alive"));
   };
   let timer: Disposable;
@@ -85,8 +89,8 @@ function follow({ lan }: Pools, servers: ServerList, { config, platform }: NodeO
     timer = clock.after(REBALANCE_MS + random.int(REBALANCE_SPREAD_MS), rebalance);
   };
   timer = clock.after(REBALANCE_MS + random.int(REBALANCE_SPREAD_MS), rebalance);
-  const watch = lan.onMember(look);
-  look();
+  const watch = lan.onMember(update);
+  update();
   return {
     [Symbol.dispose]: () => {
       watch[Symbol.dispose]();
@@ -95,29 +99,32 @@ function follow({ lan }: Pools, servers: ServerList, { config, platform }: NodeO
   };
 }
 
-/** An agent that got its settings from the servers starts again with the certificate that it had last. */
-function storeOf({ config, platform }: NodeOptions): (identity: AgentIdentity) => Promise<void> {
+/**
+ * Returns a function that persists renewed certificates, so that an `auto_config` agent restarts
+ * with the latest one.
+ */
+function createIdentityStore({ config, platform }: NodeOptions): (identity: AgentIdentity) => Promise<void> {
   return async (identity) => {
-    if (config.autoConfig.enabled) await keepRenewedIdentity(platform.files, config.dataDir, identity);
+    if (config.autoConfig.enabled) await saveRenewedIdentity(platform.files, config.dataDir, identity);
   };
 }
 
-interface Parts {
+interface ClientDeps {
   readonly id: NodeId;
   readonly pools: Pools;
   readonly servers: ServerList;
   readonly backend: Backend;
   readonly live: LiveSettings;
-  readonly stopping: Stopping;
+  readonly stopping: ShutdownController;
   readonly security: AgentSecurity;
   readonly rpc: Rpc;
 }
 
-function describe(
+function createRunningClient(
   options: NodeOptions,
-  { id, pools, servers, backend, live, stopping, security, rpc }: Parts,
-): RunningClient & { opened(interfaces: AgentInterfaces): void } {
-  let interfaces: AgentInterfaces | undefined;
+  { id, pools, servers, backend, live, stopping, security, rpc }: ClientDeps,
+): RunningClient & { opened(interfaces: AgentComponents): void } {
+  let interfaces: AgentComponents | undefined;
   return {
     id,
     name: options.config.nodeName,
@@ -126,7 +133,7 @@ function describe(
       return live.config;
     },
     backend,
-    ...ownTokenOn(options.config, backend),
+    ...createAgentTokenBackend(options.config, backend),
     callers: buildCallerPolicy(options, backend),
     pools,
     knownServers: () => servers.size,

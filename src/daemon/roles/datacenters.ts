@@ -7,29 +7,32 @@ import type { Pools } from "./options.ts";
 import { RemoteBackend, type RemoteBackendOptions } from "./remote-backend.ts";
 import { ServerList } from "./server-list.ts";
 
-type Parts = Pick<RemoteBackendOptions, "rpc" | "platform" | "holdMs" | "defaultWaitMs"> & { readonly pools: Pools; readonly datacenter: string };
+type DatacentersDeps = Pick<RemoteBackendOptions, "rpc" | "platform" | "holdMs" | "defaultWaitMs"> & { readonly pools: Pools; readonly datacenter: string };
 
-/** The datacenters that the WAN pool knows, and their servers. */
+/** Tracks the datacenters in the WAN pool and their servers. */
 export class Datacenters implements DatacenterRouter {
-  readonly #with: Parts;
+  readonly #deps: DatacentersDeps;
   readonly #backends = new Map<string, { readonly servers: ServerList; readonly backend: Backend }>();
 
-  constructor(parts: Parts) {
-    this.#with = parts;
+  constructor(deps: DatacentersDeps) {
+    this.#deps = deps;
   }
 
   of(datacenter: string): Backend {
     const servers = this.#servers().filter((server) => server.datacenter === datacenter && server.status === "alive");
-    if (servers.length === 0) throw noPath();
+    if (servers.length === 0) throw noPathError();
     const known = this.#backends.get(datacenter) ?? this.#newBackend(datacenter);
     this.#backends.set(datacenter, known);
     known.servers.update(servers.map(({ name, ip, port }) => ({ name, address: formatAddress(ip, port) })));
     return known.backend;
   }
 
-  /** Nearest first; those of which nothing is known come last, in order of name. Consul api-docs, catalog: list datacenters. */
+  /**
+   * Returns the datacenter names, nearest first. Those without coordinates come last, sorted by
+   * name.
+   */
   names(): readonly string[] {
-    const { pools, datacenter } = this.#with;
+    const { pools, datacenter } = this.#deps;
     const own = pools.wan?.coordinate();
     const distances = new Map<string, number[]>([[datacenter, [0]]]);
     for (const server of this.#servers()) {
@@ -42,11 +45,11 @@ export class Datacenters implements DatacenterRouter {
     return ordered.sort((a, b) => (a.distance === b.distance ? (a.name < b.name ? -1 : 1) : a.distance - b.distance)).map(({ name }) => name);
   }
 
-  /** Consul api-docs, coordinate: read WAN coordinates. */
+  /** Returns the servers' WAN coordinates, grouped by datacenter. */
   coordinates(): readonly DatacenterCoordinates[] {
     const found = new Map<string, DatacenterCoordinates["coordinates"][number][]>();
     for (const { name, datacenter } of this.#servers()) {
-      const coord = this.#with.pools.wan?.coordinate(name);
+      const coord = this.#deps.pools.wan?.coordinate(name);
       const there = found.get(datacenter) ?? [];
       if (coord !== undefined) there.push({ node: name.endsWith(`.${datacenter}`) ? name.slice(0, -datacenter.length - 1) : name, segment: "", coord });
       found.set(datacenter, there);
@@ -55,12 +58,12 @@ export class Datacenters implements DatacenterRouter {
   }
 
   #servers(): readonly ServerInfo[] {
-    return (this.#with.pools.wan?.members() ?? []).flatMap((member) => parseServerTags(member) ?? []);
+    return (this.#deps.pools.wan?.members() ?? []).flatMap((member) => parseServerTags(member) ?? []);
   }
 
   #newBackend(datacenter: string): { readonly servers: ServerList; readonly backend: Backend } {
-    const servers = new ServerList(this.#with.platform.random);
-    return { servers, backend: new RemoteBackend({ ...this.#with, datacenter, servers, nobody: noPath }) };
+    const servers = new ServerList(this.#deps.platform.random);
+    return { servers, backend: new RemoteBackend({ ...this.#deps, datacenter, servers, noServersError: noPathError }) };
   }
 }
 
@@ -69,6 +72,6 @@ function median(numbers: readonly number[]): number {
   return sorted[Math.floor(sorted.length / 2)] ?? Number.POSITIVE_INFINITY;
 }
 
-function noPath(): KvorumError {
+function noPathError(): KvorumError {
   return new KvorumError("unknown-datacenter", "No path to datacenter");
 }

@@ -1,10 +1,13 @@
-import { openDataFolder, openLevel, openMemory, writePeersInfo } from "../../cluster/storage/index.ts";
+import { openDataDirectory, openLevel, openMemory, writePeersInfo } from "../../cluster/storage/index.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
 import { newUuid } from "../../server/index.ts";
 import { entryVersion, snapshotVersion } from "../../server/state/index.ts";
 import type { OpenedStorage, StorageRequest } from "./options.ts";
 
-/** Storage on this machine's disk; in memory when there is no data directory. Rejects with `disk`, `corrupt` and `config`. */
+/**
+ * Opens on-disk storage, or in-memory storage if there is no data directory. Rejects with `disk`,
+ * `corrupt` or `config`.
+ */
 export async function openDisk({ folder, wantedId, platform, encryption }: StorageRequest): Promise<OpenedStorage> {
   if (folder === "") {
     const memory = openMemory();
@@ -14,7 +17,7 @@ export async function openDisk({ folder, wantedId, platform, encryption }: Stora
       [Symbol.asyncDispose]: () => memory[Symbol.asyncDispose](),
     };
   }
-  const data = await openDataFolder({ platform, folder, encryption });
+  const data = await openDataDirectory({ platform, folder, encryption });
   try {
     const id = await data.nodeId(wantedId === "" ? undefined : wantedId);
     const raft = await openLevel({ platform, folder, encryption, versions: { entryVersion, snapshotVersion } });

@@ -5,7 +5,7 @@ import type { Backend } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { NodeOptions } from "./options.ts";
 
-interface Parts {
+interface DnsDeps {
   readonly options: NodeOptions;
   readonly backend: Backend;
   readonly cache: ReadCache;
@@ -13,8 +13,8 @@ interface Parts {
   readonly scope: Scope;
 }
 
-/** Opens DNS where the configuration has addresses for it. */
-export async function openDns({ options, backend, cache, local, scope }: Parts): Promise<DnsServer | undefined> {
+/** Starts the DNS server if the configuration has listen addresses for it. */
+export async function openDns({ options, backend, cache, local, scope }: DnsDeps): Promise<DnsServer | undefined> {
   const { config, platform } = options;
   if (config.dns.listen.length === 0) return undefined;
   const { domain, altDomain, translateWanAddrs } = config.dns;
@@ -22,7 +22,7 @@ export async function openDns({ options, backend, cache, local, scope }: Parts):
   return scope.use(await startDns({ identity: place, settings: dnsSettings(config), listenAddresses: config.dns.listen, local, backend, cache, platform }));
 }
 
-/** What of DNS may change while the agent runs. */
+/** Returns the reloadable DNS settings. */
 export function dnsSettings({ dns }: RuntimeConfig): DnsSettings {
   return dns;
 }

@@ -2,23 +2,26 @@ import { type Gossip, parseServerTags, wanName } from "../../cluster/gossip/inde
 import { type Clock, formatAddress } from "../../lib/platform/index.ts";
 import { FLOOD_JOIN_MS } from "./limits.ts";
 
-interface Flood {
+interface FloodJoinOptions {
   readonly lan: Gossip;
   readonly wan: Gossip;
   readonly datacenter: string;
   readonly clock: Clock;
 }
 
-/** Brings the servers of the LAN pool into the WAN pool, so that one `join -wan` is enough for all of them. Consul's flood joiner. */
-export function floodJoin({ lan, wan, datacenter, clock }: Flood): Disposable {
+/**
+ * Joins the LAN pool's servers to the WAN pool, so that one `join -wan` covers all of them.
+ * Equivalent to Consul's flood join.
+ */
+export function floodJoin({ lan, wan, datacenter, clock }: FloodJoinOptions): Disposable {
   let timer: Disposable | undefined;
   let stopped = false;
   let busy = false;
-  const look = (): void => {
+  const joinMissing = (): void => {
     timer?.[Symbol.dispose]();
     if (stopped) return;
-    timer = clock.after(FLOOD_JOIN_MS, look);
-    const missing = missingIn(lan, wan, datacenter);
+    timer = clock.after(FLOOD_JOIN_MS, joinMissing);
+    const missing = findMissingServers(lan, wan, datacenter);
     if (busy || missing.length === 0) return;
     busy = true;
     wan
@@ -26,12 +29,12 @@ export function floodJoin({ lan, wan, datacenter, clock }: Flood): Disposable {
       .finally(() => {
         busy = false;
       })
-      .catch(() => undefined); // a join does not reject
+      .catch(() => undefined); // join never rejects
   };
   const watch = lan.onMember(({ change, member }) => {
-    if ((change === "join" || change === "update") && parseServerTags(member) !== undefined) look();
+    if ((change === "join" || change === "update") && parseServerTags(member) !== undefined) joinMissing();
   });
-  look();
+  joinMissing();
   return {
     [Symbol.dispose]: () => {
       stopped = true;
@@ -41,7 +44,7 @@ export function floodJoin({ lan, wan, datacenter, clock }: Flood): Disposable {
   };
 }
 
-function missingIn(lan: Gossip, wan: Gossip, datacenter: string): readonly string[] {
+function findMissingServers(lan: Gossip, wan: Gossip, datacenter: string): readonly string[] {
   return lan.members().flatMap((member) => {
     const server = parseServerTags(member);
     if (server?.wanJoinPort === undefined || member.status !== "alive" || server.datacenter !== datacenter || member.name === lan.name) return [];

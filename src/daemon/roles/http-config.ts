@@ -2,12 +2,12 @@ import type { HttpConfig } from "../../api/consul/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { consulVersion } from "./version.ts";
 
-/** What each client address may have. */
+/** Returns the limits that apply per client address. */
 export function clientLimits({ limits }: RuntimeConfig): HttpConfig["clientLimits"] {
   return { connections: limits.httpMaxConnsPerClient, requests: limits.httpMaxRequestsPerClient, bytes: limits.httpMaxBytesPerClient };
 }
 
-/** The HTTP room's part of the configuration. */
+/** Extracts the HTTP module's settings from the runtime configuration. */
 export function httpConfig(config: RuntimeConfig): HttpConfig {
   return {
     datacenter: config.datacenter,

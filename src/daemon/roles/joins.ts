@@ -3,20 +3,23 @@ import { messageOf } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { floodJoin } from "./flood-join.ts";
-import { type JoinPlan, joinNow, keepJoining } from "./joining.ts";
 import type { Pools } from "./options.ts";
+import { type JoinPlan, joinNow, retryJoinLoop } from "./retry-join.ts";
 
-interface Joins {
+interface StartJoinsOptions {
   readonly config: RuntimeConfig;
   readonly platform: Platform;
   readonly pools: Pools;
   readonly scope: Scope;
-  /** Called when there is no use in trying any more. */
+  /** Called when the retries are exhausted. */
   readonly giveUp: () => void;
 }
 
-/** Has an agent join whom its configuration names: some now, which must work, others in the background. Rejects as `joinNow` does. */
-export async function beginJoins({ config, platform, pools, scope, giveUp }: Joins): Promise<void> {
+/**
+ * Runs the configured joins: `start_join` immediately and `retry_join` in the background. Rejects
+ * as `joinNow` does.
+ */
+export async function startJoins({ config, platform, pools, scope, giveUp }: StartJoinsOptions): Promise<void> {
   const { join, datacenter } = config;
   const logger = platform.log.logger.named("agent");
   const { clock } = platform;
@@ -26,7 +29,7 @@ export async function beginJoins({ config, platform, pools, scope, giveUp }: Joi
     now: join.startJoin,
     retry: join.retryJoin,
     intervalMs: join.retryIntervalMs,
-    most: join.retryMax,
+    maxAttempts: join.retryMax,
     clock,
     logger,
   };
@@ -40,7 +43,7 @@ export async function beginJoins({ config, platform, pools, scope, giveUp }: Joi
       now: join.startJoinWan,
       retry: join.retryJoinWan,
       intervalMs: join.retryIntervalWanMs,
-      most: join.retryMaxWan,
+      maxAttempts: join.retryMaxWan,
     });
     scope.use(floodJoin({ lan: pools.lan, wan, datacenter, clock }));
   }
@@ -48,7 +51,7 @@ export async function beginJoins({ config, platform, pools, scope, giveUp }: Joi
   for (const plan of plans) {
     scope.spawn(`join ${plan.label}`, async (signal) => {
       try {
-        await keepJoining(plan, signal);
+        await retryJoinLoop(plan, signal);
       } catch (error) {
         logger.error("Max join retry exhausted, exiting", { error: messageOf(error) });
         giveUp();

@@ -1,14 +1,17 @@
-import { type Definitions, LocalAgent } from "../../agent/discovery/index.ts";
+import { type ConfiguredDefinitions, LocalAgent } from "../../agent/discovery/index.ts";
 import { type MemberEvent, NEW_LEADER_EVENT, parseServerTags } from "../../cluster/gossip/index.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { Backend } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
-import { checkIdentity } from "./https.ts";
+import { loadCheckTlsIdentity } from "./https.ts";
 import type { NodeOptions, RunningClient, RunningNode } from "./options.ts";
-import { Removals } from "./removals.ts";
+import { RemovalNotifier } from "./removal-notifier.ts";
 
-/** Starts what this agent does about its own services and checks; `backend` is its own way to the servers. On a server and on a client it is the same. */
+/**
+ * Starts the local service and check manager, on both servers and clients. `backend` must use the
+ * agent's own token.
+ */
 export async function startLocalAgent(
   agent: RunningNode | RunningClient,
   backend: Backend,
@@ -24,11 +27,11 @@ export async function startLocalAgent(
         address: config.advertiseAddr,
         datacenter: config.datacenter,
         taggedAddresses: config.taggedAddresses,
-        meta: nodeMetaOf(config),
+        meta: getCatalogNodeMeta(config),
       },
       settings: config.agent,
-      definitions: definitionsOf(config),
-      identity: await checkIdentity(config, platform.files),
+      definitions: getConfiguredDefinitions(config),
+      identity: await loadCheckTlsIdentity(config, platform.files),
       folder: config.dataDir,
       backend,
       serviceToken: () => agent.tokens.forRequests,
@@ -42,29 +45,29 @@ export async function startLocalAgent(
   if (pools !== undefined) {
     scope.use(
       pools.lan.onMember((event) => {
-        if (bringsServer(event, config.datacenter)) local.serverUp();
+        if (isServerUpEvent(event, config.datacenter)) local.serverUp();
       }),
     );
     scope.use(
       pools.lan.onEvent((event) => {
         if (event.name === NEW_LEADER_EVENT) local.serverUp();
-        Removals.receive(event, config.nodeName, local);
+        RemovalNotifier.receive(event, config.nodeName, local);
       }),
     );
   }
   return local;
 }
 
-function bringsServer({ change, member }: MemberEvent, datacenter: string): boolean {
+function isServerUpEvent({ change, member }: MemberEvent, datacenter: string): boolean {
   return (change === "join" || change === "update") && parseServerTags(member)?.datacenter === datacenter;
 }
 
-/** The metadata of a node as the catalog has it. */
-export function nodeMetaOf({ nodeMeta }: RuntimeConfig): Readonly<Record<string, string>> {
+/** Returns the node metadata in the form stored in the catalog. */
+export function getCatalogNodeMeta({ nodeMeta }: RuntimeConfig): Readonly<Record<string, string>> {
   return { ...nodeMeta, "consul-network-segment": "" };
 }
 
-/** What the configuration says of services and checks. */
-export function definitionsOf({ services, checks }: RuntimeConfig): Definitions {
+/** Returns the configured service and check definitions. */
+export function getConfiguredDefinitions({ services, checks }: RuntimeConfig): ConfiguredDefinitions {
   return { services: services as readonly JsonValue[], checks: checks as readonly JsonValue[] };
 }

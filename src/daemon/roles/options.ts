@@ -22,15 +22,15 @@ import type { Backend } from "../../model/index.ts";
 import type { Member, OrchestratorFactory, StateHub } from "../../server/index.ts";
 import type { StateStore } from "../../server/state/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
-import type { OwnTokens } from "./access/tokens.ts";
+import type { AgentTokenStore } from "./access/tokens.ts";
 import type { AgentIdentity } from "./agent-security.ts";
 
-/** The world a node lives in; what only a real process has may be missing. */
+/** The platform that a node runs on. Capabilities of a real process are optional. */
 export interface NodePlatform extends Platform {
   readonly metricsView?: MetricsView;
   readonly loopLag?: LoopLag;
   readonly signals?: Signals;
-  /** What checks look at the world by. */
+  /** Clients that health checks use. */
   readonly web?: WebClient;
   readonly grpc?: GrpcClient;
   readonly processes?: Processes;
@@ -40,18 +40,18 @@ export interface NodePlatform extends Platform {
   readonly setMetricRules?: (rules: MetricRules) => void;
 }
 
-/** The pools that an agent is in. */
+/** The gossip pools that an agent belongs to. */
 export interface Pools {
   readonly lan: Gossip;
   /** On servers only. */
   readonly wan: Gossip | undefined;
 }
 
-/** What the storage of a node is opened with. */
+/** The parameters for opening a node's storage. */
 export interface StorageRequest {
-  /** The data directory; empty: nothing is kept. */
+  /** The data directory, or empty for in-memory storage. */
   readonly folder: string;
-  /** UUID text from the configuration; empty: the stored one, or a new one. */
+  /** The configured node ID. If empty, the stored ID is used or a new one is generated. */
   readonly wantedId: string;
   readonly platform: NodePlatform;
   readonly encryption?: DataEncryption | undefined;
@@ -62,32 +62,53 @@ export interface OpenedStorage extends AsyncDisposable {
   readonly raft: RaftStorage;
 }
 
-/** Opens storage and finds out who this server is. `openDisk` in the world, a simulated disk elsewhere. */
+/**
+ * Opens storage and determines the server's ID. This is `openDisk` in production and a simulated
+ * disk in tests.
+ */
 export type OpenStorage = (request: StorageRequest) => Promise<OpenedStorage>;
 
 export interface NodeOptions {
   readonly config: RuntimeConfig;
   readonly platform: NodePlatform;
   readonly openStorage?: OpenStorage;
-  /** Of the data directory; `platform.files` are its files then. When nothing is said, `data_key_file` decides. */
+  /**
+   * Encryption of the data directory. If set, `platform.files` must be its files. Defaults to what
+   * `data_key_file` specifies.
+   */
   readonly encryption?: DataEncryption | undefined;
-  /** Reads the configuration anew for `agent/reload` and SIGHUP. Throws `config` when it is at fault; then the old one stays. */
+  /**
+   * Re-reads the configuration for `agent/reload` and SIGHUP. Throws `config` if it is invalid, and
+   * the old one stays in effect.
+   */
   readonly readConfig?: () => Promise<RuntimeConfig>;
-  /** Called when the configuration begins to be read anew; what it gives is disposed when that is over. */
+  /** Called when a reload starts. The result is disposed when it ends. */
   readonly onReload?: (() => Disposable) | undefined;
   /** Called after each reload with its error, or with `undefined` on success. */
   readonly onReloaded?: ((error: unknown) => Promise<void>) | undefined;
-  /** Where checks find the Docker Engine, as `DOCKER_HOST` has it; its usual socket when nothing is said. */
+  /**
+   * The Docker Engine address for Docker checks, in `DOCKER_HOST` format. Defaults to the standard
+   * socket.
+   */
   readonly dockerHost?: string | undefined;
-  /** What raft drives; the state itself when nothing is said. A simulation looks on from between the two. */
+  /**
+   * Returns the Raft state machine, by default the state store. Simulations wrap it to observe
+   * commands.
+   */
   readonly machineOf?: (hub: StateHub) => StateMachine;
-  /** What schedules services and tasks while this server leads; nothing does when nothing is said. */
+  /**
+   * Creates the orchestrator that schedules services and tasks while this server is the leader. If
+   * absent, nothing is scheduled.
+   */
   readonly orchestrator?: OrchestratorFactory | undefined;
-  /** The certificate that its swarm gave to this agent; it is used where the configuration asks for no TLS between agents of its own. */
+  /**
+   * The certificate that the swarm issued to this agent. It is used unless the configuration sets
+   * up its own TLS between agents.
+   */
   readonly identity?: AgentIdentity | undefined;
   /** Set if `swarm init` or `swarm join` made this agent a node, or if it awaits the unlock key. */
   readonly swarmState?: "member" | "locked" | undefined;
-  /** What HTTP asks about this agent's place in a swarm. */
+  /** Gives the HTTP API access to this agent's swarm membership. */
   readonly swarm?: SwarmMember | undefined;
   /** Called on SIGINT, SIGTERM or a request to leave, while servers are reachable. Must not reject. */
   readonly beforeStop?: ((cause: "signal" | "leave") => Promise<void>) | undefined;
@@ -96,67 +117,87 @@ export interface NodeOptions {
 /** Why a node stopped. */
 export type StopReason = "asked" | "left" | "interrupt" | "terminate" | "hurried" | "disk" | "not-joined";
 
-/** Who may have programs on this machine. */
+/** Authorizes access to containers on this host. */
 export interface HostAccess {
-  /** Rejects with `permission-denied`, and the missing permission as its detail. An empty token stands for the agent's own. */
+  /**
+   * Rejects with `permission-denied`, with the missing permission as its detail. An empty token
+   * means the agent's own.
+   */
   checkHost(token: string, access: "read" | "write"): Promise<void>;
-  /** The same for what a node does without asking the leader: showing the cluster's events, and founding, joining or leaving a swarm. */
+  /**
+   * Like `checkHost`, for actions that do not go through the leader: reading cluster events, and
+   * creating, joining or leaving a swarm.
+   */
   checkSwarm(token: string, action: "events" | "membership"): Promise<void>;
-  /** Who shows a token; empty: nobody knows it. */
+  /** Returns a token's accessor ID, or an empty string if it cannot be resolved. */
   accessorId(token: string): Promise<string>;
 }
 
-/** An agent that runs, server or client. Disposing stops it without a word to the others; `leave` says goodbye first. */
+/**
+ * A running server or client agent. Disposing stops it without notifying the cluster; `leave`
+ * leaves gracefully first.
+ */
 export interface RunningAgent extends AsyncDisposable {
   /** The agent's own tokens. */
-  readonly tokens: OwnTokens;
-  /** `undefined` where access control is off. */
+  readonly tokens: AgentTokenStore;
+  /** `undefined` if ACLs are disabled. */
   readonly access: HostAccess | undefined;
   /** Who may use privileged routes on this agent's listeners. */
   readonly callers: CallerPolicy;
-  /** As `backend`, for what the agent does by itself: with its own token, where access control is on. */
+  /**
+   * Like `backend`, but uses the agent token if ACLs are enabled. For the agent's own operations.
+   */
   readonly ownBackend: Backend;
   readonly id: NodeId;
   readonly name: string;
   readonly datacenter: string;
-  /** As it is now: a reload changes some of it. */
+  /** The current configuration, including reloaded settings. */
   readonly config: RuntimeConfig;
-  /** For this agent itself and the clients that ask it: no faster than `limits.rpc_rate` allows. */
+  /** The backend for this agent and its clients, rate-limited by `limits.rpc_rate`. */
   readonly backend: Backend;
-  /** `undefined` where gossip is off. */
+  /** `undefined` if gossip is disabled. */
   readonly pools: Pools | undefined;
-  /** Its own services and checks; `undefined` until it has begun. */
+  /** The local services and checks; `undefined` until they have started. */
   readonly local: LocalAgent | undefined;
-  /** As bound; empty without HTTP. */
+  /** The bound HTTP addresses; empty if HTTP is disabled. */
   readonly httpAddresses: readonly string[];
   readonly http: HttpServer | undefined;
-  /** As bound; empty without DNS. */
+  /** The bound DNS addresses; empty if DNS is disabled. */
   readonly dnsAddresses: readonly string[];
-  /** Leaves the cluster (this agent is no member any more), then stops. */
+  /** Leaves the cluster, then stops. */
   leave(): Promise<void>;
-  /** Reads the configuration anew; what can change while running changes. */
+  /** Re-reads the configuration and applies the reloadable settings. */
   reload(): Promise<void>;
-  /** The certificate that the cluster gave to this agent; `undefined`: it has none. */
+  /** The certificate that the cluster issued to this agent, if any. */
   readonly identity: AgentIdentity | undefined;
-  /** Shows another certificate to other agents from now on. Rejects with `config` when it cannot be used. */
+  /**
+   * Switches to a new certificate for connections with other agents. Rejects with `config` if it is
+   * unusable.
+   */
   identify(identity: AgentIdentity): Promise<void>;
   /** Resolves when the node has stopped, with the reason. */
   readonly stopped: Promise<StopReason>;
 }
 
-/** A server. Disposing stops it: HTTP first, then the leadership is handed over, the pools, raft, the server port and storage close. */
+/**
+ * A running server. Disposing stops HTTP, transfers leadership, and then closes the pools, Raft,
+ * the RPC port and storage.
+ */
 export interface RunningNode extends RunningAgent {
   readonly raft: RaftNode;
   readonly state: StateStore;
-  /** `ip:port` that other servers are told. */
+  /** The `ip:port` advertised to other servers. */
   readonly rpcAddress: string;
   members(): readonly Member[];
 }
 
-/** An agent that is no server: it keeps nothing of the store and asks servers. */
+/** A running client agent, which stores no cluster state and forwards requests to servers. */
 export interface RunningClient extends RunningAgent {
-  /** How many servers it knows. */
+  /** Returns the number of known servers. */
   knownServers(): number;
-  /** Asks the servers for a certificate. Rejects with `permission-denied` where they give none, with `unavailable` when none answers. */
+  /**
+   * Requests a certificate from the servers. Rejects with `permission-denied` if they do not issue
+   * one, or `unavailable` if none responds.
+   */
   requestIdentity(): Promise<AgentIdentity>;
 }

@@ -5,26 +5,32 @@ import { asNodeId } from "../../lib/util/ids.ts";
 import { perObject } from "../../lib/util/per-object.ts";
 import type { Happening } from "../../model/index.ts";
 import type { MemberSource, PoolAgent, Suspicion } from "../../server/index.ts";
-import { MEMBERS_FRESH_MS } from "./limits.ts";
+import { MEMBERS_CACHE_TTL_MS } from "./limits.ts";
 import type { Pools } from "./options.ts";
 
-/** The LAN pool as a server's source of members: agents of its datacenter, as their tags describe them. Others in the pool are nobody's business. */
+/**
+ * Exposes the LAN pool as a server's member source. Includes only members whose tags identify them
+ * as agents of this datacenter.
+ */
 export class PoolAgents implements MemberSource {
   readonly #pools: Pools;
   readonly #datacenter: string;
   readonly #clock: Pick<Clock, "now">;
-  /** For members that have not failed, of which nothing changes with time. */
-  readonly #known: (member: PoolMember) => { readonly agent: PoolAgent | undefined };
-  /** The list as it was made last: with each change in a pool of thousands, several parts of a server look at all of them. */
+  /** Memoizes the conversion of members that have not failed, which does not depend on time. */
+  readonly #convertCached: (member: PoolMember) => { readonly agent: PoolAgent | undefined };
+  /**
+   * The cached list. Several server components read it on every change, and a pool can have
+   * thousands of members.
+   */
   #list: { readonly madeAt: number; readonly from: readonly PoolMember[]; readonly agents: readonly PoolAgent[] } | undefined;
-  /** Whether the list has a member that has failed, and so changes with time. */
+  /** Whether the list contains a failed member, whose failure duration changes with time. */
   #hasFailed = false;
 
   constructor(pools: Pools, datacenter: string, clock: Pick<Clock, "now">) {
     this.#pools = pools;
     this.#datacenter = datacenter;
     this.#clock = clock;
-    this.#known = perObject((member) => ({ agent: agentOf(member, datacenter, 0) }));
+    this.#convertCached = perObject((member) => ({ agent: toPoolAgent(member, datacenter, 0) }));
     pools.lan.onMember(() => {
       this.#list = undefined;
     });
@@ -32,11 +38,11 @@ export class PoolAgents implements MemberSource {
 
   members(): readonly PoolAgent[] {
     const now = this.#clock.now();
-    if (this.#list === undefined || now - this.#list.madeAt >= MEMBERS_FRESH_MS) {
+    if (this.#list === undefined || now - this.#list.madeAt >= MEMBERS_CACHE_TTL_MS) {
       const from = this.#pools.lan.members();
       const same = this.#list?.from === from && !this.#hasFailed ? this.#list.agents : undefined;
       this.#hasFailed = false;
-      this.#list = { madeAt: now, from, agents: same ?? from.map((member) => this.#agentOf(member, now)).filter((agent) => agent !== undefined) };
+      this.#list = { madeAt: now, from, agents: same ?? from.map((member) => this.#toAgent(member, now)).filter((agent) => agent !== undefined) };
     }
     return this.#list.agents;
   }
@@ -70,17 +76,20 @@ export class PoolAgents implements MemberSource {
 
   async dismiss(name: string): Promise<void> {
     const { lan, wan } = this.#pools;
-    await Promise.all([ifKnown(lan.forceLeave(name)), ifKnown(wan?.forceLeave(wanName(name, this.#datacenter)))]);
+    await Promise.all([ignoreNotFound(lan.forceLeave(name)), ignoreNotFound(wan?.forceLeave(wanName(name, this.#datacenter)))]);
   }
 
-  #agentOf(member: PoolMember, now: number): PoolAgent | undefined {
+  #toAgent(member: PoolMember, now: number): PoolAgent | undefined {
     this.#hasFailed ||= member.status === "failed";
-    return member.status === "failed" ? agentOf(member, this.#datacenter, now) : this.#known(member).agent;
+    return member.status === "failed" ? toPoolAgent(member, this.#datacenter, now) : this.#convertCached(member).agent;
   }
 }
 
-/** The agent of a datacenter that a member of its LAN pool is; `undefined` when it is none. */
-export function agentOf(member: PoolMember, datacenter: string, now: number): PoolAgent | undefined {
+/**
+ * Converts a LAN pool member to an agent, or returns `undefined` if it is not an agent of the
+ * datacenter.
+ */
+export function toPoolAgent(member: PoolMember, datacenter: string, now: number): PoolAgent | undefined {
   const { name, tags, status, goneSinceMs, ip, port } = member;
   if (status === "none" || tags.get("dc") !== datacenter) return undefined;
   const server = parseServerTags(member);
@@ -98,7 +107,7 @@ export function agentOf(member: PoolMember, datacenter: string, now: number): Po
   };
 }
 
-async function ifKnown(leaving: Promise<void> | undefined): Promise<void> {
+async function ignoreNotFound(leaving: Promise<void> | undefined): Promise<void> {
   try {
     await leaving;
   } catch (error) {

@@ -6,12 +6,12 @@ import {
   LAN,
   lanGuard,
   lanServerTags,
+  loadInitialGossipKeys,
   type MergeGuard,
   type PoolKind,
   poolFiles,
   type ServerTags,
   startGossip,
-  loadInitialGossipKeys,
   WAN,
   wanGuard,
   wanName,
@@ -27,25 +27,28 @@ export interface PoolsRequest {
   readonly config: RuntimeConfig;
   readonly platform: NodePlatform;
   readonly id: NodeId;
-  /** Where a server takes calls; `undefined` for a client. */
+  /** The server's RPC address, or `undefined` for a client. */
   readonly rpcAddress: string | undefined;
 }
 
-/** Opens the pools that the configuration names; `undefined` when it wants none. Whoever takes them closes them. Rejects as `startGossip` does. */
+/**
+ * Opens the configured gossip pools, or returns `undefined` if gossip is disabled. The caller must
+ * close them. Rejects as `startGossip` does.
+ */
 export async function openPools(request: PoolsRequest): Promise<Pools | undefined> {
   const { lan, wan } = request.config.gossip;
   if (lan === undefined) return undefined;
-  const far = wan === undefined || request.rpcAddress === undefined ? undefined : await open("wan", wan, request);
+  const wanPool = wan === undefined || request.rpcAddress === undefined ? undefined : await openPool("wan", wan, request);
   try {
-    const wanJoinPort = far === undefined ? undefined : parseAddress(far.address).port;
-    return { lan: await open("lan", lan, request, wanJoinPort), wan: far };
+    const wanJoinPort = wanPool === undefined ? undefined : parseAddress(wanPool.address).port;
+    return { lan: await openPool("lan", lan, request, wanJoinPort), wan: wanPool };
   } catch (error) {
-    await far?.[Symbol.asyncDispose]();
+    await wanPool?.[Symbol.asyncDispose]();
     throw error;
   }
 }
 
-async function open(kind: PoolKind, pool: PoolSettings, request: PoolsRequest, wanJoinPort?: number): Promise<Gossip> {
+async function openPool(kind: PoolKind, pool: PoolSettings, request: PoolsRequest, wanJoinPort?: number): Promise<Gossip> {
   const { config, platform, id } = request;
   const { datacenter, nodeName, dataDir, devMode, gossip } = config;
   const files = dataDir === "" ? undefined : poolFiles(dataDir, kind);
@@ -60,10 +63,10 @@ async function open(kind: PoolKind, pool: PoolSettings, request: PoolsRequest, w
       name: kind === "lan" ? nodeName : wanName(nodeName, datacenter),
       bind: pool.bind,
       advertise: pool.advertise,
-      tags: tagsOf(kind, request, wanJoinPort),
+      tags: buildTags(kind, request, wanJoinPort),
       timing: withOverrides(devMode ? DEV : kind === "lan" ? LAN : WAN, pool.timing),
       encryption: keys === undefined ? undefined : { keys, ...(keyring === undefined ? {} : { file: keyring }), verifyIncoming, verifyOutgoing },
-      guard: within(pool.allowedNetworks, guard),
+      guard: restrictToNetworks(pool.allowedNetworks, guard),
       snapshotFile: files?.snapshot,
       rejoinAfterLeave: config.join.rejoinAfterLeave,
       reconnectTimeoutMs: pool.reconnectTimeoutMs,
@@ -74,7 +77,7 @@ async function open(kind: PoolKind, pool: PoolSettings, request: PoolsRequest, w
   return opened;
 }
 
-function tagsOf(kind: PoolKind, { config, id, rpcAddress }: PoolsRequest, wanJoinPort: number | undefined): ReadonlyMap<string, string> {
+function buildTags(kind: PoolKind, { config, id, rpcAddress }: PoolsRequest, wanJoinPort: number | undefined): ReadonlyMap<string, string> {
   const { datacenter, bootstrap, devMode, bootstrapExpect } = config;
   const acls = config.access.enabled ? 1 : 0;
   if (rpcAddress === undefined) return clientTags({ datacenter, id, acls });
@@ -83,8 +86,8 @@ function tagsOf(kind: PoolKind, { config, id, rpcAddress }: PoolsRequest, wanJoi
   return kind === "lan" ? lanServerTags({ ...server, wanJoinPort }) : wanServerTags(server);
 }
 
-/** Refuses whoever comes from elsewhere, before anything else. */
-function within(networks: readonly string[], guard: MergeGuard): MergeGuard {
+/** Wraps a merge guard to first reject nodes outside the allowed networks. */
+function restrictToNetworks(networks: readonly string[], guard: MergeGuard): MergeGuard {
   if (networks.length === 0) return guard;
   const { refuseList } = guard;
   return {

@@ -3,7 +3,7 @@ import { readPeersFile } from "../../cluster/storage/index.ts";
 import { type ConnectionHandlers, type DatagramHandlers, parseAddress } from "../../lib/platform/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { AgentSecurity } from "./agent-security.ts";
-import { secureDoor } from "./https.ts";
+import { loadHttpsOptions } from "./https.ts";
 import type { NodeOptions } from "./options.ts";
 
 const POOLS = ["lan", "wan"] as const;
@@ -17,7 +17,7 @@ const IGNORE_DATAGRAMS: DatagramHandlers = { onMessage: () => undefined, onSendF
  */
 export async function preflight({ config, platform, identity }: NodeOptions): Promise<void> {
   await AgentSecurity.open(config, platform.files, identity);
-  const https = await secureDoor(config, platform.files);
+  const https = await loadHttpsOptions(config, platform.files);
   if (config.gossip.keyringFile)
     for (const kind of config.server ? POOLS : POOLS.slice(0, 1)) await readKeyringFile(platform.files, poolFiles(config.dataDir, kind).keyring);
   if (config.server) await readPeersFile(platform.files, config.dataDir);

@@ -10,43 +10,44 @@ interface CallMeters {
 }
 
 /**
- * What an agent asks of servers, its own requests and those of its clients, no faster than it may. A call too many fails at once with
- * `rate-limited`. On a server these are the calls of its own agent: those that come from elsewhere were counted there.
+ * Rate-limits the RPCs of an agent and its clients. Excess calls fail immediately with
+ * `rate-limited`. On a server, calls from other agents are not limited, because they were counted
+ * at their source.
  */
-export class LimitedBackend implements Backend {
+export class RateLimitedBackend implements Backend {
   readonly #backend: Backend;
   readonly #bucket: TokenBucket;
-  readonly #meters: CallMeters;
+  readonly #metrics: CallMeters;
 
   constructor(backend: Backend, bucket: TokenBucket, metrics: Metrics) {
     this.#backend = backend;
     this.#bucket = bucket;
-    this.#meters = {
-      calls: metrics.counter("client.rpc", "Calls that this agent made of servers"),
-      exceeded: metrics.counter("client.rpc.exceeded", "Calls refused since the agent makes too many (limits.rpc_rate)"),
+    this.#metrics = {
+      calls: metrics.counter("client.rpc", "RPC calls that this agent made to servers"),
+      exceeded: metrics.counter("client.rpc.exceeded", "RPC calls rejected by the rate limit (limits.rpc_rate)"),
     };
   }
 
   call<M extends MethodName>(method: M, request: RequestOf<M>, onCancel?: (cancel: () => void) => void): Soon<ResponseOf<M>> {
-    return this.#allows() ? this.#backend.call(method, request, onCancel) : exceeded();
+    return this.#tryAcquire() ? this.#backend.call(method, request, onCancel) : rejectRateLimited();
   }
 
   saveSnapshot(request: Streams["Snapshot.Save"]["request"]): Promise<Streams["Snapshot.Save"]["response"]> {
-    return this.#allows() ? this.#backend.saveSnapshot(request) : exceeded();
+    return this.#tryAcquire() ? this.#backend.saveSnapshot(request) : rejectRateLimited();
   }
 
   restoreSnapshot(request: Streams["Snapshot.Restore"]["request"]): Promise<void> {
-    return this.#allows() ? this.#backend.restoreSnapshot(request) : exceeded();
+    return this.#tryAcquire() ? this.#backend.restoreSnapshot(request) : rejectRateLimited();
   }
 
-  #allows(): boolean {
-    this.#meters.calls.add(1);
+  #tryAcquire(): boolean {
+    this.#metrics.calls.add(1);
     if (this.#bucket.take()) return true;
-    this.#meters.exceeded.add(1);
+    this.#metrics.exceeded.add(1);
     return false;
   }
 }
 
-function exceeded(): Promise<never> {
+function rejectRateLimited(): Promise<never> {
   return Promise.reject(new KvorumError("rate-limited", "RPC rate limit exceeded"));
 }

@@ -5,7 +5,7 @@ import { type Clock, formatAddress, parseAddress, untilAligned } from "../../lib
 import { RECONNECT_MS } from "./limits.ts";
 import type { PoolAgents } from "./pool-agents.ts";
 
-interface Reconnecting {
+interface ReconnectOptions {
   readonly lan: Gossip;
   readonly agents: PoolAgents;
   readonly rpc: Pick<Rpc, "connectedTo">;
@@ -14,33 +14,36 @@ interface Reconnecting {
 }
 
 /**
- * Joins servers that this one has a connection to while the pool does not hold them for alive. Those it holds for failed: after a partition the
- * servers find each other within a second, the pool by itself only when its reconnect timer comes round. And those that only raft knows: a server
- * that was killed before its pool's members were written down has no other address to begin with; they are taken to have our own gossip port.
+ * Joins servers that have an RPC connection to this one but are not alive in the pool.
+ *
+ * This covers failed servers, since RPC reconnects within a second after a partition while gossip
+ * waits for its reconnect timer. It also covers servers known only to Raft, since a server that was
+ * killed before saving its member list has no other addresses. Those are assumed to use the local
+ * gossip port.
  */
-export function reconnect({ lan, agents, rpc, raft, clock }: Reconnecting): Disposable {
+export function rejoinConnectedServers({ lan, agents, rpc, raft, clock }: ReconnectOptions): Disposable {
   let stopped = false;
   let timer: Disposable | undefined;
-  const look = (): void => {
-    const back = agents.members().filter(({ id, server, status }) => server && status === "failed" && rpc.connectedTo(id));
-    const failed = back.flatMap(({ name }) => {
+  const rejoin = (): void => {
+    const reconnected = agents.members().filter(({ id, server, status }) => server && status === "failed" && rpc.connectedTo(id));
+    const failed = reconnected.flatMap(({ name }) => {
       const member = lan.member(name);
       return member === undefined ? [] : [`${name}/${formatAddress(member.ip, member.port)}`];
     });
-    const { id: own, configuration } = raft.status();
+    const { id: ownId, configuration } = raft.status();
     const { port } = parseAddress(lan.address);
     const unknown = configuration.servers
-      .filter(({ id, name }) => id !== own && lan.member(name) === undefined && rpc.connectedTo(id))
+      .filter(({ id, name }) => id !== ownId && lan.member(name) === undefined && rpc.connectedTo(id))
       .map(({ name, address }) => `${name}/${formatAddress(parseAddress(address).host, port)}`);
-    const places = [...failed, ...unknown];
-    const joined = places.length === 0 || lan.stopped ? Promise.resolve() : lan.join(places).then(() => undefined);
+    const addresses = [...failed, ...unknown];
+    const joined = addresses.length === 0 || lan.stopped ? Promise.resolve() : lan.join(addresses).then(() => undefined);
     joined
       .finally(() => {
-        if (!stopped) timer = clock.after(untilAligned(clock.now(), RECONNECT_MS), look);
+        if (!stopped) timer = clock.after(untilAligned(clock.now(), RECONNECT_MS), rejoin);
       })
-      .catch(() => undefined); // a join does not reject
+      .catch(() => undefined); // join never rejects
   };
-  timer = clock.after(RECONNECT_MS, look);
+  timer = clock.after(RECONNECT_MS, rejoin);
   return {
     [Symbol.dispose]: () => {
       stopped = true;

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { type Configuration, type RaftStorage, recoverRaft, type ServerEntry, type StoredRaft } from "../../cluster/raft/index.ts";
-import { configurationOf, DataEncryption, forgetPeersFile, loadLevelDb, openDataFolder, openLevel, readPeersFile } from "../../cluster/storage/index.ts";
+import { DataEncryption, deletePeersFile, loadLevelDb, openDataDirectory, openLevel, readPeersFile, toRaftConfiguration } from "../../cluster/storage/index.ts";
 import { asOwnerOf, type Platform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
@@ -9,59 +9,68 @@ import { entryVersion, snapshotVersion } from "../../server/state/index.ts";
 
 export interface RecoveryOptions {
   readonly platform: Pick<Platform, "clock" | "files" | "log" | "random">;
-  /** The data directory of a server that does not run. */
+  /** The data directory of a stopped server. */
   readonly folder: string;
-  /** `ip:port` at which this server will be called; empty: where it was last. */
+  /** The server's RPC address (`ip:port`), or empty to keep its last one. */
   readonly address: string;
-  /** Of the data directory, where an agent has opened it already. */
+  /** The data directory's encryption, if an agent has already opened it. */
   readonly encryption?: DataEncryption | undefined;
-  /** Otherwise: the file with the key of an encrypted data directory. */
+  /** The key file of an encrypted data directory. Used if `encryption` is not set. */
   readonly keyFile?: string;
 }
 
-/** What a recovery would do, before it is done. */
+/** The changes that a recovery would make. */
 export interface RecoveryPlan {
   readonly id: string;
-  /** The servers as the log has them. */
+  /** The servers in the current Raft configuration. */
   readonly before: readonly ServerEntry[];
-  /** The servers from then on: this one alone, as a voter. */
+  /** The servers after recovery: only this one, as a voter. */
   readonly after: readonly ServerEntry[];
-  /** The last entry that this server has. All before it stays; some of it may never have been acknowledged to anybody. */
+  /**
+   * Index of this server's last log entry. All entries up to it are kept, even if they were never
+   * acknowledged.
+   */
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** What is given up, in sentences for the operator. */
+  /** Descriptions of what is lost, for the operator. */
   readonly losses: readonly string[];
 }
 
-/** Looks at a data directory and says what `recover` would make of it. Changes nothing. Rejects with `disk`, `corrupt`, and `conflict` when it is empty. */
+/**
+ * Returns what `recoverCluster` would do, without changing anything. Rejects with `disk` or
+ * `corrupt`, or with `conflict` if the data directory is empty.
+ */
 export function planRecovery(options: RecoveryOptions): Promise<RecoveryPlan> {
-  return recovering(options, async ({ plan }) => plan);
+  return withRecoveryContext(options, async ({ plan }) => plan);
 }
 
 /**
- * Makes this server the only one of its cluster, for one that lost its quorum for good. Others join anew with empty data
- * directories. Rejects as `planRecovery` does.
+ * Makes this server the only member of a cluster that has permanently lost quorum. Other servers
+ * must rejoin with empty data directories. Rejects as `planRecovery` does.
  */
-export function recover(options: RecoveryOptions): Promise<RecoveryPlan> {
-  return recovering(options, async ({ plan, storage }) => {
+export function recoverCluster(options: RecoveryOptions): Promise<RecoveryPlan> {
+  return withRecoveryContext(options, async ({ plan, storage }) => {
     const { clock, files } = options.platform;
     await recoverRaft({ storage, machine: new StateHub({ clock }).state, clock, configuration: { servers: plan.after } });
-    await forgetPeersFile(files, options.folder);
+    await deletePeersFile(files, options.folder);
     return plan;
   });
 }
 
-/** The configuration that `peers.json` orders; `undefined` when there is no such file. Rejects with `config` when it is at fault. */
-export async function orderedConfiguration(at: {
+/**
+ * Returns the Raft configuration from `peers.json`, or `undefined` if the file does not exist.
+ * Rejects with `config` if it is invalid.
+ */
+export async function readRecoveryConfiguration(at: {
   readonly files: Platform["files"];
   readonly folder: string;
   readonly storage: RaftStorage;
 }): Promise<Configuration | undefined> {
   const file = at.folder === "" ? undefined : await readPeersFile(at.files, at.folder);
-  return file === undefined ? undefined : configurationOf(file, lastConfiguration(await at.storage.log.load()));
+  return file === undefined ? undefined : toRaftConfiguration(file, lastConfiguration(await at.storage.log.load()));
 }
 
-/** The newest configuration in log or snapshot. */
+/** Returns the latest configuration in the log or snapshot. */
 export function lastConfiguration({ entries, snapshot }: StoredRaft): Configuration {
   for (let at = entries.length - 1; at >= 0; at--) {
     const entry = entries[at];
@@ -70,12 +79,12 @@ export function lastConfiguration({ entries, snapshot }: StoredRaft): Configurat
   return snapshot?.configuration ?? { servers: [] };
 }
 
-interface Found {
+interface RecoveryContext {
   readonly plan: RecoveryPlan;
   readonly storage: Awaited<ReturnType<typeof openLevel>>;
 }
 
-async function recovering(options: RecoveryOptions, run: (found: Found) => Promise<RecoveryPlan>): Promise<RecoveryPlan> {
+async function withRecoveryContext(options: RecoveryOptions, run: (found: RecoveryContext) => Promise<RecoveryPlan>): Promise<RecoveryPlan> {
   const { folder, keyFile = "" } = options;
   // The key file may be readable by root only.
   const encryption = options.encryption ?? (await DataEncryption.open({ platform: options.platform, folder, keyFile, keepsKeys: true }));
@@ -84,11 +93,11 @@ async function recovering(options: RecoveryOptions, run: (found: Found) => Promi
     // Cleanups are left to the next start.
     using _held = encryption.changes.hold();
     await using scope = new Scope();
-    const data = scope.use(await openDataFolder({ platform, folder, encryption }));
+    const data = scope.use(await openDataDirectory({ platform, folder, encryption }));
     const id = await data.nodeId(undefined);
     const storage = scope.use(await openLevel({ platform, folder, encryption, versions: { entryVersion, snapshotVersion } }));
     // Awaited here, or the scope would close first.
-    return await run({ plan: planFor(id, await storage.log.load(), options), storage });
+    return await run({ plan: buildPlan(id, await storage.log.load(), options), storage });
   };
   if (options.encryption !== undefined) return open();
   // Opening would turn a mistyped path into a new data directory.
@@ -98,7 +107,7 @@ async function recovering(options: RecoveryOptions, run: (found: Found) => Promi
   return asOwnerOf(raftDirectory, open);
 }
 
-function planFor(id: ServerEntry["id"], stored: StoredRaft, { folder, address }: RecoveryOptions): RecoveryPlan {
+function buildPlan(id: ServerEntry["id"], stored: StoredRaft, { folder, address }: RecoveryOptions): RecoveryPlan {
   const before = lastConfiguration(stored).servers;
   const own = before.find((server) => server.id === id);
   const last = stored.entries[stored.entries.length - 1] ?? stored.snapshot;

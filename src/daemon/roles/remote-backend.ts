@@ -10,41 +10,42 @@ export interface RemoteBackendOptions {
   readonly rpc: Rpc;
   readonly servers: ServerList;
   readonly platform: Pick<Platform, "clock" | "random">;
-  /** Of the servers. */
+  /** The datacenter of the servers. */
   readonly datacenter: string;
-  /** How long a call may look for a server that answers. */
+  /** How long a call keeps retrying to find a responsive server. */
   readonly holdMs: number;
-  /** What a blocking query waits when it does not say. */
+  /** Wait time for blocking queries that do not specify one. */
   readonly defaultWaitMs: number;
-  /** What is said when there is no server to ask. */
-  readonly nobody: () => KvorumError;
+  /** Creates the error for when no server is known. */
+  readonly noServersError: () => KvorumError;
 }
 
-interface Attempted {
-  /** Whether it may be asked once more when it is not known what became of it. */
-  readonly again: boolean;
-  /** Whether its client went away. */
+interface RetryPolicy {
+  /** Whether the call may be retried if its outcome is unknown. */
+  readonly isIdempotent: boolean;
+  /** Returns whether the client has cancelled the call. */
   readonly gone: () => boolean;
-  /** Whether something that can be sent only once has been. */
-  readonly spent?: () => boolean;
-  /** Errors come as they are at the server: so do Consul's of snapshots. */
+  /** Returns whether a request body that cannot be replayed has been consumed. */
+  readonly isBodyConsumed?: () => boolean;
+  /** Whether to return server errors without a prefix, as Consul does for snapshots. */
   readonly plain?: boolean;
 }
 
 /**
- * Servers elsewhere as a backend: one is asked, and the next when it cannot be reached. A call that may have been done is asked again only when
- * it changes nothing. Errors that came from a server begin with `rpc error making call: `, as Consul's do.
+ * A backend that calls remote servers and fails over to the next if one is unreachable. A call with
+ * an unknown outcome is retried only if it is read-only. As in Consul, server errors are prefixed
+ * with `rpc error making call: `.
  */
 export class RemoteBackend implements Backend {
   readonly look = undefined;
-  readonly #with: RemoteBackendOptions;
+  readonly #options: RemoteBackendOptions;
 
   constructor(options: RemoteBackendOptions) {
-    this.#with = options;
+    this.#options = options;
   }
 
   call<M extends MethodName>(method: M, request: RequestOf<M>, onCancel?: (cancel: () => void) => void): Promise<ResponseOf<M>> {
-    const { rpc, datacenter, platform } = this.#with;
+    const { rpc, datacenter, platform } = this.#options;
     const began = platform.clock.now();
     let gone = false;
     let stop: (() => void) | undefined;
@@ -52,23 +53,23 @@ export class RemoteBackend implements Backend {
       gone = true;
       stop?.();
     });
-    return this.#attempts({ again: METHODS[method].looks, gone: () => gone }, ({ address }) => {
-      const asked = this.#withWaitLeft(request, platform.clock.now() - began);
-      const hear = (cancel: () => void): void => {
+    return this.#callWithRetries({ isIdempotent: METHODS[method].looks, gone: () => gone }, ({ address }) => {
+      const asked = this.#withRemainingWait(request, platform.clock.now() - began);
+      const registerCancel = (cancel: () => void): void => {
         stop = cancel;
         if (gone) cancel();
       };
-      return rpc.call({ address, datacenter }, method, asked.request, { waitMs: asked.waitMs, onCancel: hear });
+      return rpc.call({ address, datacenter }, method, asked.request, { waitMs: asked.waitMs, onCancel: registerCancel });
     });
   }
 
   saveSnapshot(request: Streams["Snapshot.Save"]["request"]): Promise<Streams["Snapshot.Save"]["response"]> {
-    const { rpc, datacenter } = this.#with;
-    return this.#attempts({ again: true, gone: () => false, plain: true }, ({ address }) => rpc.saveSnapshot({ address, datacenter }, request));
+    const { rpc, datacenter } = this.#options;
+    return this.#callWithRetries({ isIdempotent: true, gone: () => false, plain: true }, ({ address }) => rpc.saveSnapshot({ address, datacenter }, request));
   }
 
   restoreSnapshot(request: Streams["Snapshot.Restore"]["request"]): Promise<void> {
-    const { rpc, datacenter } = this.#with;
+    const { rpc, datacenter } = this.#options;
     const body = request.body;
     let begun = false;
     const once = {
@@ -77,14 +78,14 @@ export class RemoteBackend implements Backend {
         return body[Symbol.asyncIterator]();
       },
     };
-    // A body that has been begun cannot be sent once more.
-    return this.#attempts({ again: false, gone: () => false, spent: () => begun, plain: true }, ({ address }) =>
+    // A partly consumed body cannot be resent.
+    return this.#callWithRetries({ isIdempotent: false, gone: () => false, isBodyConsumed: () => begun, plain: true }, ({ address }) =>
       rpc.restoreSnapshot({ address, datacenter }, { ...request, body: once }),
     );
   }
 
-  async #attempts<T>(call: Attempted, run: (server: KnownServer) => Promise<T>): Promise<T> {
-    const { servers, platform, holdMs, nobody } = this.#with;
+  async #callWithRetries<T>(call: RetryPolicy, run: (server: KnownServer) => Promise<T>): Promise<T> {
+    const { servers, platform, holdMs, noServersError: nobody } = this.#options;
     let failingSince: number | undefined;
     for (let tried = 1; ; tried++) {
       const server = servers.first;
@@ -99,9 +100,9 @@ export class RemoteBackend implements Backend {
         if (call.gone()) throw error;
         if (unsent || broken || error.code === "no-leader") servers.failed(server);
         const now = platform.clock.now();
-        // A wait may have lasted long before its server went.
+        // A blocking query may have waited a long time before its server failed.
         if (failingSince === undefined || now - began > holdMs) failingSince = now - began > holdMs ? now : began;
-        const mayRetry = call.spent?.() !== true && (unsent || (broken && call.again)) && now - failingSince < holdMs;
+        const mayRetry = call.isBodyConsumed?.() !== true && (unsent || (broken && call.isIdempotent)) && now - failingSince < holdMs;
         if (!mayRetry && call.plain === true && !unsent) throw error;
         if (!mayRetry)
           throw new KvorumError(error.code, `${unsent ? "rpc error getting client" : "rpc error making call"}: ${error.message}`, {
@@ -114,16 +115,16 @@ export class RemoteBackend implements Backend {
   }
 
   #pause(): Promise<void> {
-    const { clock, random } = this.#with.platform;
+    const { clock, random } = this.#options.platform;
     return new Promise((resolve) => clock.after(PAUSE_BETWEEN_ROUNDS_MS / 2 + random.int(PAUSE_BETWEEN_ROUNDS_MS / 2), resolve));
   }
 
-  /** A blocking query that is asked once more waits no longer than its client wanted. */
-  #withWaitLeft<M extends MethodName>(request: RequestOf<M>, passedMs: number): { readonly request: RequestOf<M>; readonly waitMs: number } {
+  /** Reduces a retried blocking query's wait by the time already spent. */
+  #withRemainingWait<M extends MethodName>(request: RequestOf<M>, elapsedMs: number): { readonly request: RequestOf<M>; readonly waitMs: number } {
     const { options } = request as { readonly options?: Partial<ReadOptions> };
     if (options?.minIndex === undefined || options.minIndex === 0 || options.maxWaitMs === undefined) return { request, waitMs: 0 };
-    const wanted = options.maxWaitMs === 0 ? this.#with.defaultWaitMs : Math.min(MAX_QUERY_WAIT_MS, options.maxWaitMs);
-    const left = Math.max(1, Math.ceil(wanted - passedMs)); // 0 would stand for the default
+    const wanted = options.maxWaitMs === 0 ? this.#options.defaultWaitMs : Math.min(MAX_QUERY_WAIT_MS, options.maxWaitMs);
+    const left = Math.max(1, Math.ceil(wanted - elapsedMs)); // 0 would select the default
     return { request: { ...request, options: { ...options, maxWaitMs: left } }, waitMs: left };
   }
 }

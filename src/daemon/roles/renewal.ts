@@ -1,6 +1,6 @@
 import { type Clock, pause } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { RENEWAL_LOOK_MS } from "./limits.ts";
+import { RENEWAL_CHECK_INTERVAL_MS } from "./limits.ts";
 
 export interface RenewalLoopOptions {
   readonly clock: Clock;
@@ -14,7 +14,7 @@ export interface RenewalLoopOptions {
 
 /** Renews a certificate whenever it is needed, until `signal` aborts. Retries operational errors. */
 export async function runRenewalLoop(options: RenewalLoopOptions, signal: AbortSignal): Promise<void> {
-  const { clock, isNeeded, renew, retryMs = RENEWAL_LOOK_MS, onError } = options;
+  const { clock, isNeeded, renew, retryMs = RENEWAL_CHECK_INTERVAL_MS, onError } = options;
   let lastError = "";
   while (!signal.aborted) {
     try {
@@ -25,6 +25,6 @@ export async function runRenewalLoop(options: RenewalLoopOptions, signal: AbortS
       if (error.message !== lastError) onError(error.message);
       lastError = error.message;
     }
-    await pause(clock, isNeeded() ? retryMs : RENEWAL_LOOK_MS, signal);
+    await pause(clock, isNeeded() ? retryMs : RENEWAL_CHECK_INTERVAL_MS, signal);
   }
 }

@@ -1,13 +1,16 @@
 import type { Random } from "../../lib/platform/index.ts";
 
-/** A server that answers calls. */
+/** A server that can handle RPCs. */
 export interface KnownServer {
   readonly name: string;
-  /** `ip:port` of its server port. */
+  /** The `ip:port` of its RPC port. */
   readonly address: string;
 }
 
-/** Servers in the order in which they are tried: at random, so that callers spread over them, and whoever failed goes to the end. */
+/**
+ * The servers in the order in which to try them. The order is random to spread load, and failed
+ * servers move to the end.
+ */
 export class ServerList {
   readonly #random: Pick<Random, "int">;
   #servers: KnownServer[] = [];
@@ -20,17 +23,20 @@ export class ServerList {
     return this.#servers.length;
   }
 
-  /** The one to ask now; `undefined` when none is known. */
+  /** The server to try next, or `undefined` if none is known. */
   get first(): KnownServer | undefined {
     return this.#servers[0];
   }
 
-  /** All of them, in the order in which to ask. */
+  /** All servers, in the order in which to try them. */
   get all(): readonly KnownServer[] {
     return [...this.#servers];
   }
 
-  /** Those are the servers now: the ones known keep their places, new ones come in anywhere. */
+  /**
+   * Replaces the set of servers. Known servers keep their order, and new ones are inserted at
+   * random positions.
+   */
   update(servers: readonly KnownServer[]): void {
     const now = new Map(servers.map((server) => [server.name, server]));
     this.#servers = this.#servers.flatMap(({ name }) => now.get(name) ?? []);
@@ -38,13 +44,13 @@ export class ServerList {
     for (const server of servers) if (!known.has(server.name)) this.#servers.splice(this.#random.int(this.#servers.length + 1), 0, server);
   }
 
-  /** This one does not answer: it is asked last from now on. */
+  /** Moves a failed server to the end of the list. */
   failed({ name }: KnownServer): void {
     const at = this.#servers.findIndex((server) => server.name === name);
     if (at >= 0) this.#servers.push(...this.#servers.splice(at, 1));
   }
 
-  /** Another order, all of them equally likely. */
+  /** Shuffles the servers uniformly. */
   shuffle(): void {
     for (let at = this.#servers.length - 1; at > 0; at--) {
       const other = this.#random.int(at + 1);

@@ -1,18 +1,18 @@
-import { askKeys, sendThroughPool } from "../../agent/discovery/index.ts";
+import { broadcastUserEvent, queryKeyring } from "../../agent/discovery/index.ts";
 import { messageOf } from "../../lib/util/errors.ts";
 import type { KeyringAnswer, RequestOf } from "../../model/index.ts";
 import type { GossipPoolService } from "../../server/index.ts";
 import type { Datacenters } from "./datacenters.ts";
 import type { Pools } from "./options.ts";
 
-/** What the pools do for a server's endpoints. */
-export function serverPools(pools: Pools, datacenters: Datacenters, datacenter: string): GossipPoolService {
-  const own = async (request: KeyringRequest): Promise<readonly KeyringAnswer[]> => {
-    const lan = askKeys(pools.lan, { ...request, wan: false, datacenter });
-    const wan = request.localOnly || pools.wan === undefined ? [] : [askKeys(pools.wan, { ...request, wan: true, datacenter })];
+/** Creates the gossip operations that a server's RPC endpoints use. */
+export function createServerPools(pools: Pools, datacenters: Datacenters, datacenter: string): GossipPoolService {
+  const queryLocal = async (request: KeyringRequest): Promise<readonly KeyringAnswer[]> => {
+    const lan = queryKeyring(pools.lan, { ...request, wan: false, datacenter });
+    const wan = request.localOnly || pools.wan === undefined ? [] : [queryKeyring(pools.wan, { ...request, wan: true, datacenter })];
     return Promise.all([...wan, lan]);
   };
-  const elsewhere = async (name: string, request: KeyringRequest): Promise<readonly KeyringAnswer[]> => {
+  const queryRemote = async (name: string, request: KeyringRequest): Promise<readonly KeyringAnswer[]> => {
     try {
       return await datacenters.of(name).call("Operator.Keyring", { ...request, localOnly: true, options: { ...request.options, datacenter: name } });
     } catch (error) {
@@ -20,10 +20,10 @@ export function serverPools(pools: Pools, datacenters: Datacenters, datacenter: 
     }
   };
   return {
-    fireEvent: (name, payload) => sendThroughPool(pools.lan, name, payload),
+    fireEvent: (name, payload) => broadcastUserEvent(pools.lan, name, payload),
     async keyring(request) {
       const others = request.localOnly ? [] : datacenters.names().filter((name) => name !== datacenter);
-      return (await Promise.all([own(request), ...others.map((name) => elsewhere(name, request))])).flat();
+      return (await Promise.all([queryLocal(request), ...others.map((name) => queryRemote(name, request))])).flat();
     },
     datacenters: () => datacenters.names(),
     datacenterCoordinates: () => datacenters.coordinates(),

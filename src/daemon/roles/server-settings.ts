@@ -1,10 +1,10 @@
 import type { Files } from "../../lib/platform/index.ts";
 import { type AccessSettings, DEAD_SERVER_TIMEOUT_MS, SERVER_FAILURE_TIMEOUT_MS, type ServerSettings } from "../../server/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
-import { resetFile } from "./access/reset-file.ts";
+import { openAclResetFile } from "./access/reset-file.ts";
 import { consulVersion } from "./version.ts";
 
-/** The server's part of the configuration. */
+/** Extracts the server module's settings from the runtime configuration. */
 export function serverSettings(
   config: RuntimeConfig,
   { id, files, replicationToken }: Pick<ServerSettings, "id"> & { readonly files: Files; readonly replicationToken: () => string },
@@ -32,6 +32,6 @@ function accessSettings({ access, datacenter, primaryDatacenter, dataDir }: Runt
   const { enabled, defaultPolicy, enableKeyListPolicy: needsKeyList, enableHostPolicy: needsHost, replicatesTokens, tokens } = access;
   const primary = replicatesTokens && primaryDatacenter !== datacenter ? primaryDatacenter : undefined;
   const masterToken = tokens.master === "" || primary !== undefined ? undefined : tokens.master;
-  const reset = dataDir === "" ? undefined : resetFile(files, dataDir);
+  const reset = dataDir === "" ? undefined : openAclResetFile(files, dataDir);
   return { enabled, defaultPolicy, needsKeyList, needsHost, datacenter, masterToken, primary, reset };
 }

@@ -2,7 +2,7 @@ import { tmpdir } from "node:os";
 import { type PoolMember, parseServerTags } from "../../cluster/gossip/index.ts";
 import { type RaftNode, startRaft } from "../../cluster/raft/index.ts";
 import { Rpc } from "../../cluster/rpc/index.ts";
-import { DataEncryption, forgetPeersFile } from "../../cluster/storage/index.ts";
+import { DataEncryption, deletePeersFile } from "../../cluster/storage/index.ts";
 import { messageOf } from "../../lib/util/errors.ts";
 import { oneAtATime } from "../../lib/util/one-at-a-time.ts";
 import { Scope } from "../../lib/util/scope.ts";
@@ -10,39 +10,39 @@ import { createAuthMethods } from "../../server/auth-methods/index.ts";
 import { createServer, type Server, type ServerSettings, StateHub } from "../../server/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { buildCallerPolicy } from "./access/caller-policy.ts";
+import { createAgentTokenBackend, withToken } from "./access/default-token.ts";
 import { guardPeers } from "./access/peer-guard.ts";
 import { aclsDenyByDefault } from "./access/restriction.ts";
-import { ownTokenOn, withToken } from "./access/tokened.ts";
-import type { OwnTokens } from "./access/tokens.ts";
+import type { AgentTokenStore } from "./access/tokens.ts";
 import { AgentSecurity, SWARM_DOMAIN } from "./agent-security.ts";
 import { announceCluster, announceLeader, announceRestore } from "./announcements.ts";
-import { giveCertificates } from "./certificate-signer.ts";
+import { AutoConfigServer } from "./auto-config-server.ts";
+import { serveCertificateRequests } from "./certificate-signer.ts";
 import { startClient } from "./client.ts";
+import { type AgentComponents, startAgentComponents } from "./components.ts";
 import { Datacenters } from "./datacenters.ts";
 import { openDisk } from "./disk.ts";
-import { type AgentInterfaces, openInterfaces } from "./interfaces.ts";
-import { Introductions } from "./introductions.ts";
-import { beginJoins } from "./joins.ts";
+import { startJoins } from "./joins.ts";
 import { leaveAsServer } from "./leave.ts";
-import { LiveSettings } from "./live.ts";
+import { LiveSettings } from "./live-settings.ts";
 import type { NodeOptions, OpenedStorage, Pools, RunningClient, RunningNode } from "./options.ts";
-import { agentOf, PoolAgents } from "./pool-agents.ts";
+import { PoolAgents, toPoolAgent } from "./pool-agents.ts";
 import { openPools } from "./pools.ts";
 import { preflight } from "./preflight.ts";
-import { reconnect } from "./reconnecting.ts";
-import { orderedConfiguration } from "./recovery.ts";
+import { rejoinConnectedServers } from "./reconnecting.ts";
+import { readRecoveryConfiguration } from "./recovery.ts";
 import { reload } from "./reload.ts";
-import { serverPools } from "./server-pools.ts";
+import { createServerPools } from "./server-pools.ts";
 import { serverSettings } from "./server-settings.ts";
-import { Stopping } from "./stopping.ts";
-import { watchesOf } from "./watches.ts";
+import { ShutdownController } from "./shutdown.ts";
+import { parseConfiguredWatches } from "./watches.ts";
 
 /**
  * Starts a server or a client, as configured. Key changes and cleanups in the data directory are
  * applied only if the start succeeds.
  */
 export async function startAgent(options: NodeOptions): Promise<RunningNode | RunningClient> {
-  watchesOf(options.config); // what is at fault there is told before anything has begun
+  parseConfiguredWatches(options.config); // validate the watches before starting anything
   const complete = await withEncryption(options);
   const { config, encryption } = complete;
   if (encryption !== undefined && config.dataDir !== "") await preflight(complete);
@@ -58,14 +58,15 @@ export async function startAgent(options: NodeOptions): Promise<RunningNode | Ru
 }
 
 /**
- * Starts a server: storage, server port, raft, gossip, server, HTTP, in this order; stops them in the reverse one.
- * Rejects with `disk`, `corrupt`, `config` or `unavailable` (an address that is taken) and leaves nothing running then.
+ * Starts a server: storage, RPC port, Raft, gossip, endpoints and HTTP, in that order. They stop in
+ * reverse order. Rejects with `disk`, `corrupt`, `config` or `unavailable` (address in use), and
+ * leaves nothing running.
  */
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const { config, platform, encryption } = options;
   const logger = platform.log.logger;
   const scope = new Scope((name, error) => logger.error("Task failed", { task: name, error: messageOf(error) }));
-  const stopping = new Stopping(scope, logger);
+  const stopping = new ShutdownController(scope, logger);
   stopping.listen(platform.signals, config);
   try {
     const storage = scope.use(await (options.openStorage ?? openDisk)({ folder: config.dataDir, wantedId: config.nodeId, platform, encryption }));
@@ -90,26 +91,28 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
     security.attach(rpc);
     const usesSwarmCertificates = (): boolean => security.identity !== undefined && security.current.domain === SWARM_DOMAIN;
     scope.use(guardPeers(rpc, { state: hub.state, aclsDenyByDefault: aclsDenyByDefault(config), usesSwarmCertificates }));
-    const introductions = await Introductions.open(config, platform.clock);
-    scope.use(giveCertificates({ config, platform, rpc, security, state: hub.state, introductions }));
-    const raft = scope.use(await joinRaft(options, { storage, rpc, hub, stopping }));
+    const introductions = await AutoConfigServer.open(config, platform.clock);
+    scope.use(serveCertificateRequests({ config, platform, rpc, security, state: hub.state, introductions }));
+    const raft = scope.use(await startRaftNode(options, { storage, rpc, hub, stopping }));
     stopping.checkpoint();
-    const pools = await poolsOf(options, { id, rpc, hub, raft, scope });
+    const pools = await startPools(options, { id, rpc, hub, raft, scope });
     stopping.checkpoint();
-    const own: { tokens?: OwnTokens } = {};
-    const server = scope.use(serve(options, { storage, rpc, hub, raft, pools, replicationToken: () => (own.tokens?.all ?? config.access.tokens).replication }));
+    const own: { tokens?: AgentTokenStore } = {};
+    const server = scope.use(
+      buildServer(options, { storage, rpc, hub, raft, pools, replicationToken: () => (own.tokens?.all ?? config.access.tokens).replication }),
+    );
     scope.defer(() => handOver(server, options));
     const joinsFirst = pools !== undefined && config.devMode && [...config.join.startJoin, ...config.join.retryJoin].length > 0;
     if (!joinsFirst) await bootstrap(config, raft, rpc);
-    const node = describe(options, { storage, rpc, hub, raft, server, stopping, pools, security });
+    const node = createRunningNode(options, { storage, rpc, hub, raft, server, stopping, pools, security });
     own.tokens = node.tokens;
     introductions?.begin(node.backend, pools?.lan);
-    node.opened(await openInterfaces(node, options, scope, server.local));
+    node.opened(await startAgentComponents(node, options, scope, server.local));
     stopping.checkpoint();
-    if (pools !== undefined) await beginJoins({ config, platform, pools, scope, giveUp: () => stopping.begin("not-joined") });
-    if (joinsFirst && !(await metServers(pools, config))) await bootstrap(config, raft, rpc);
+    if (pools !== undefined) await startJoins({ config, platform, pools, scope, giveUp: () => stopping.begin("not-joined") });
+    if (joinsFirst && !(await foundExistingServers(pools, config))) await bootstrap(config, raft, rpc);
     stopping.checkpoint();
-    stopping.serves({ depart: () => node.depart(), reload: () => node.reload(), beforeStop: options.beforeStop });
+    stopping.markStarted({ depart: () => node.depart(), reload: () => node.reload(), beforeStop: options.beforeStop });
     logger.named("server").info("Server started", { id, name: config.nodeName, address: rpc.address });
     return node;
   } catch (error) {
@@ -117,7 +120,10 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   }
 }
 
-/** Whoever has not opened the encryption of the data directory leaves it to the configuration. */
+/**
+ * Opens the data directory's encryption from the configuration, unless the caller has already done
+ * so.
+ */
 async function withEncryption(options: NodeOptions): Promise<NodeOptions> {
   const { config, platform, openStorage } = options;
   if (options.encryption !== undefined || openStorage !== undefined || config.dataDir === "") return options;
@@ -125,23 +131,30 @@ async function withEncryption(options: NodeOptions): Promise<NodeOptions> {
   return { ...options, encryption, platform: { ...platform, files: encryption.files } };
 }
 
-interface Parts {
+interface ServerComponents {
   readonly storage: OpenedStorage;
   readonly rpc: Rpc;
   readonly hub: StateHub;
   readonly raft: RaftNode;
   readonly server: Server;
-  readonly stopping: Stopping;
+  readonly stopping: ShutdownController;
   readonly pools: Pools | undefined;
   readonly security: AgentSecurity;
 }
 
-function serve(
+function buildServer(
   { config, platform, orchestrator, identity }: NodeOptions,
-  { storage, rpc, hub, raft, pools, replicationToken }: Omit<Parts, "server" | "stopping" | "security"> & { readonly replicationToken: () => string },
+  {
+    storage,
+    rpc,
+    hub,
+    raft,
+    pools,
+    replicationToken,
+  }: Omit<ServerComponents, "server" | "stopping" | "security"> & { readonly replicationToken: () => string },
 ): Server {
   const { datacenter } = config;
-  const far =
+  const remoteDatacenters =
     pools === undefined
       ? undefined
       : new Datacenters({ pools, datacenter, rpc, platform, holdMs: config.rpcHoldTimeoutMs, defaultWaitMs: config.defaultQueryTimeMs });
@@ -151,21 +164,28 @@ function serve(
     raft,
     rpc,
     hub,
-    joins: pools === undefined ? joinsOf(config) : [],
+    joins: pools === undefined ? getJoinRpcAddresses(config) : [],
     spoolFolder: config.dataDir || tmpdir(),
     expect: config.bootstrapExpect,
     orchestrator,
     logins: createAuthMethods(platform.clock, platform.web),
-    ...(pools === undefined || far === undefined
+    ...(pools === undefined || remoteDatacenters === undefined
       ? {}
-      : { members: new PoolAgents(pools, datacenter, platform.clock), datacenters: far, pools: serverPools(pools, far, datacenter) }),
+      : {
+          members: new PoolAgents(pools, datacenter, platform.clock),
+          datacenters: remoteDatacenters,
+          pools: createServerPools(pools, remoteDatacenters, datacenter),
+        }),
   });
 }
 
-/** Opens the pools; what they tell of servers' addresses, the server port knows, and whoever leads says so in them. */
-async function poolsOf(
+/**
+ * Opens the gossip pools, passes server addresses from gossip to the RPC layer, and starts the
+ * leader's announcements.
+ */
+async function startPools(
   { config, platform }: NodeOptions,
-  { id, rpc, hub, raft, scope }: Pick<Parts, "rpc" | "hub" | "raft"> & { readonly id: ServerSettings["id"]; readonly scope: Scope },
+  { id, rpc, hub, raft, scope }: Pick<ServerComponents, "rpc" | "hub" | "raft"> & { readonly id: ServerSettings["id"]; readonly scope: Scope },
 ): Promise<Pools | undefined> {
   const pools = await openPools({ config, platform, id, rpcAddress: rpc.address });
   if (pools === undefined) return undefined;
@@ -175,27 +195,28 @@ async function poolsOf(
   });
   const agents = new PoolAgents(pools, config.datacenter, platform.clock);
   const locate = (member: PoolMember): void => {
-    const agent = agentOf(member, config.datacenter, platform.clock.now());
+    const agent = toPoolAgent(member, config.datacenter, platform.clock.now());
     if (agent?.server === true && agent.status === "alive") rpc.located(agent.id, agent.address);
   };
   scope.use(pools.lan.onMember(({ member }) => locate(member)));
   for (const member of pools.lan.members()) locate(member);
-  scope.use(reconnect({ lan: pools.lan, agents, rpc, raft, clock: platform.clock }));
+  scope.use(rejoinConnectedServers({ lan: pools.lan, agents, rpc, raft, clock: platform.clock }));
   scope.use(announceCluster(pools.lan, hub.state));
   scope.use(announceLeader(pools.lan, raft));
   scope.use(announceRestore(pools.lan, raft, hub));
   return pools;
 }
 
-async function joinRaft(
+async function startRaftNode(
   { config, platform, machineOf }: NodeOptions,
-  { storage, rpc, hub, stopping }: Omit<Parts, "raft" | "server" | "pools" | "security">,
+  { storage, rpc, hub, stopping }: Omit<ServerComponents, "raft" | "server" | "pools" | "security">,
 ): Promise<RaftNode> {
   const logger = platform.log.logger.named("server").named("raft");
-  const ordered = await orderedConfiguration({ files: platform.files, folder: config.dataDir, storage: storage.raft });
-  if (ordered !== undefined) logger.warn("Recovering from peers.json: writes that only the removed servers had are lost", { servers: ordered.servers.length });
+  const recoveryConfig = await readRecoveryConfiguration({ files: platform.files, folder: config.dataDir, storage: storage.raft });
+  if (recoveryConfig !== undefined)
+    logger.warn("Recovering from peers.json: writes that only the removed servers had are lost", { servers: recoveryConfig.servers.length });
   const raft = await startRaft({
-    recover: ordered,
+    recover: recoveryConfig,
     id: storage.id,
     storage: storage.raft,
     transport: rpc,
@@ -212,25 +233,31 @@ async function joinRaft(
       stopping.begin("disk");
     },
   });
-  if (ordered !== undefined) await forgetPeersFile(platform.files, config.dataDir);
+  if (recoveryConfig !== undefined) await deletePeersFile(platform.files, config.dataDir);
   return raft;
 }
 
-/** Whether a dev agent that was told of others has found servers: then it is taken in by them, and begins nothing of its own. */
-async function metServers({ lan }: Pools, { join, datacenter }: RuntimeConfig): Promise<boolean> {
+/**
+ * Reports whether a dev agent with join addresses found existing servers. If so, it joins them
+ * instead of bootstrapping.
+ */
+async function foundExistingServers({ lan }: Pools, { join, datacenter }: RuntimeConfig): Promise<boolean> {
   if (join.retryJoin.length > 0) await lan.join(join.retryJoin);
   return lan.members().some((member) => member.name !== lan.name && member.status === "alive" && parseServerTags(member)?.datacenter === datacenter);
 }
 
-/** Only a server that was told so starts a cluster, and only while it has no log. */
+/** Bootstraps a new cluster if the server is configured to and has no Raft state. */
 async function bootstrap(config: RuntimeConfig, raft: RaftNode, rpc: Rpc): Promise<void> {
   const { lastLogIndex, snapshotIndex, id } = raft.status();
   if (!(config.bootstrap || config.devMode) || lastLogIndex > 0 || snapshotIndex > 0) return;
   await raft.bootstrap([{ id, address: rpc.address, name: config.nodeName, suffrage: "voter" }]);
 }
 
-/** Where other servers are said to be, as `ip:port` of their server port: people write an address alone, or one with the gossip port. */
-function joinsOf({ join, ports }: RuntimeConfig): readonly string[] {
+/**
+ * Converts the join addresses to RPC addresses (`ip:port`). Operators usually specify no port or
+ * the gossip port.
+ */
+function getJoinRpcAddresses({ join, ports }: RuntimeConfig): readonly string[] {
   return [...join.startJoin, ...join.retryJoin].map((hint) => {
     const [, host = hint, port] = /^(\[[^\]]+\]|[^:]+):(\d+)$/.exec(hint) ?? [];
     if (port !== undefined && Number(port) !== ports.serfLan) return hint;
@@ -242,24 +269,24 @@ async function handOver(server: Server, { platform }: NodeOptions): Promise<void
   try {
     await server.handOver();
   } catch (error) {
-    platform.log.logger.named("server").warn("Leadership was not handed over", { error: messageOf(error) });
+    platform.log.logger.named("server").warn("Failed to transfer leadership", { error: messageOf(error) });
   }
 }
 
-interface Described extends RunningNode {
-  opened(interfaces: AgentInterfaces): void;
-  /** Leaves the cluster without stopping. */
+interface AssembledNode extends RunningNode {
+  opened(interfaces: AgentComponents): void;
+  /** Leaves the cluster without stopping the agent. */
   depart(): Promise<void>;
 }
 
-function describe(options: NodeOptions, parts: Parts): Described {
+function createRunningNode(options: NodeOptions, components: ServerComponents): AssembledNode {
   const { config, platform } = options;
-  const { storage, rpc, hub, raft, server, stopping, pools, security } = parts;
+  const { storage, rpc, hub, raft, server, stopping, pools, security } = components;
   const logger = platform.log.logger.named("server");
   const live = new LiveSettings(config, platform, rpc);
-  const backend = live.limited(server.backend);
-  let interfaces: AgentInterfaces | undefined;
-  const own = ownTokenOn(config, backend);
+  const backend = live.withRateLimit(server.backend);
+  let interfaces: AgentComponents | undefined;
+  const own = createAgentTokenBackend(config, backend);
   const depart = (): Promise<void> =>
     leaveAsServer({
       ...{ raft, backend: withToken(server.backend, () => own.tokens.forAgent), pools, clock: platform.clock, logger },

@@ -2,31 +2,37 @@ import type { JsonValue } from "../../lib/util/json.ts";
 import type { RunningAgent, RunningClient, RunningNode } from "./options.ts";
 import { consulVersion } from "./version.ts";
 
-/** As `consul info` prints them: text throughout. `runtime`: what runs this process, without the goroutines, of which there are none. */
-export function statsOf(agent: RunningNode | RunningClient, runtime: Readonly<Record<string, string>> = {}): JsonValue {
+/**
+ * Returns the stats that `consul info` prints, all as strings. `runtime` describes the process
+ * runtime and has no goroutine count.
+ */
+export function buildAgentStats(agent: RunningNode | RunningClient, runtime: Readonly<Record<string, string>> = {}): JsonValue {
   return {
-    agent: ofLocal(agent),
+    agent: getLocalStats(agent),
     build: { prerelease: "", revision: "", version: consulVersion },
-    ...("raft" in agent ? ofServer(agent) : { consul: { acl: "disabled", known_servers: String(agent.knownServers()), server: "false" } }),
+    ...("raft" in agent ? getServerStats(agent) : { consul: { acl: "disabled", known_servers: String(agent.knownServers()), server: "false" } }),
     runtime: { ...runtime },
-    ...ofPools(agent),
+    ...getPoolStats(agent),
   };
 }
 
-function ofLocal({ local }: RunningAgent): Readonly<Record<string, string>> {
+function getLocalStats({ local }: RunningAgent): Readonly<Record<string, string>> {
   const { monitors = 0, ttls = 0, checks = 0, services = 0 } = local?.counts ?? {};
   return { check_monitors: String(monitors), check_ttls: String(ttls), checks: String(checks), services: String(services) };
 }
 
-function ofPools({ pools }: RunningAgent): Readonly<Record<string, JsonValue>> {
+function getPoolStats({ pools }: RunningAgent): Readonly<Record<string, JsonValue>> {
   if (pools === undefined) return {};
   return { serf_lan: { ...pools.lan.stats() }, ...(pools.wan === undefined ? {} : { serf_wan: { ...pools.wan.stats() } }) };
 }
 
-/** Consul's raft has no vote before the vote: who asks for one is a candidate there. */
+/**
+ * Maps Raft roles to Consul's state names. Consul has no pre-vote, so a pre-candidate is shown as a
+ * candidate.
+ */
 const STATES = { leader: "Leader", follower: "Follower", candidate: "Candidate", "pre-candidate": "Candidate" } as const;
 
-function ofServer(node: RunningNode): Readonly<Record<string, JsonValue>> {
+function getServerStats(node: RunningNode): Readonly<Record<string, JsonValue>> {
   const raft = node.raft.status();
   const { configuration } = raft;
   const servers = configuration.servers.map(

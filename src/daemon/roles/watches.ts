@@ -7,16 +7,19 @@ import type { Scope } from "../../lib/util/scope.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { NodeOptions } from "./options.ts";
 
-/** The watches of a configuration. Throws `config` with Consul's words when one is at fault, or when they could ask nobody. */
-export function watchesOf({ watches, http }: RuntimeConfig): readonly AgentWatch[] {
+/**
+ * Parses the configured watches. Throws `config` with Consul's message if one is invalid or there
+ * is no HTTP listener for them to query.
+ */
+export function parseConfiguredWatches({ watches, http }: RuntimeConfig): readonly AgentWatch[] {
   const decoded = decodeWatches(watches as readonly JsonObject[]);
   checkWatchEndpoint(decoded, http.listen);
   return decoded;
 }
 
-/** Begins the watches of this agent: they ask at its own HTTP API, as any program would. */
+/** Starts the agent's watches, which query its own HTTP API like any other client. */
 export async function startWatches(http: HttpServer, { config, platform }: NodeOptions, scope: Scope): Promise<Watches> {
-  const address = ownDoor(http.addresses[0] ?? "");
+  const address = toLocalAddress(http.addresses[0] ?? "");
   const watches = scope.use(
     await Watches.open({
       folder: config.dataDir,
@@ -28,12 +31,15 @@ export async function startWatches(http: HttpServer, { config, platform }: NodeO
       },
     }),
   );
-  await watches.configure(watchesOf(config));
+  await watches.configure(parseConfiguredWatches(config));
   return watches;
 }
 
-/** Where this process reaches an API that listens on all addresses. */
-function ownDoor(bound: string): string {
+/**
+ * Returns an address at which this process can reach its own listener, replacing a wildcard with
+ * loopback.
+ */
+function toLocalAddress(bound: string): string {
   if (bound.startsWith("unix:")) return bound;
   const { host, port } = parseAddress(bound);
   if (host === "0.0.0.0") return `127.0.0.1:${port}`;

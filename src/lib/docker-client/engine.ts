@@ -7,7 +7,7 @@ import { parseJson } from "../util/json-parse.ts";
 import type { EngineAddress } from "./address.ts";
 import { parseDockerError } from "./errors.ts";
 import { API_VERSION, CALL_TIMEOUT_MS } from "./limits.ts";
-import { type Body, startRequest, readResponseBody, endRequest, type SendOptions, send, createUnreachableError } from "./transport.ts";
+import { type Body, createUnreachableError, endRequest, readResponseBody, type SendOptions, send, startRequest } from "./transport.ts";
 
 export interface DockerRequest {
   readonly method: string;

@@ -1,33 +1,35 @@
 import { createPrivateKey, KeyObject, X509Certificate as SystemCertificate, webcrypto } from "node:crypto";
 import { KvorumError } from "../util/errors.ts";
-import type { Authority, Issued } from "./types.ts";
+import type { CertificateAuthority, CertificateKeyPair } from "./types.ts";
 import { newKeys, newSerial, signCertificate } from "./x509.ts";
 import * as x509 from "./x509-package.ts";
 
 const DAY_MS = 86_400_000;
 
-export interface AgentAuthorityRequest {
+export interface AgentCaRequest {
   readonly days: number;
-  /** Milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly now: number;
-  /** DNS names that it may sign for, each with all below it; any when empty. */
+  /**
+   * DNS domains, including their subdomains, that the CA may sign for. Empty means no restriction.
+   */
   readonly onlyFor: readonly string[];
 }
 
-/** What a certificate is for: serving and asking, or only to be shown. */
-export type Usage = "server" | "client";
+/** The certificate's extended key usage: server or client authentication. */
+export type CertificateUsage = "server" | "client";
 
 export interface AgentCertificateRequest {
   readonly commonName: string;
   readonly dnsNames: readonly string[];
   readonly ipAddresses: readonly string[];
-  readonly usages: readonly Usage[];
+  readonly usages: readonly CertificateUsage[];
   readonly days: number;
   readonly now: number;
 }
 
-/** Makes an authority for the agents of a cluster. `tls ca create`. */
-export async function createAgentAuthority({ days, now, onlyFor }: AgentAuthorityRequest): Promise<Authority> {
+/** Creates a CA for a cluster's agents (`tls ca create`). */
+export async function createAgentCa({ days, now, onlyFor }: AgentCaRequest): Promise<CertificateAuthority> {
   const keys = await newKeys();
   const serialNumber = newSerial();
   const subject = [{ CN: [`Kvorum Agent CA ${BigInt(`0x${serialNumber}`)}`] }];
@@ -43,19 +45,23 @@ export async function createAgentAuthority({ days, now, onlyFor }: AgentAuthorit
       new x509.BasicConstraintsExtension(true, undefined, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature | x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true),
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
-      ...(onlyFor.length === 0 ? [] : [new x509.Extension(NAME_CONSTRAINTS, true, permitted(onlyFor))]),
+      ...(onlyFor.length === 0 ? [] : [new x509.Extension(NAME_CONSTRAINTS, true, encodeNameConstraints(onlyFor))]),
     ],
   });
-  return { certificate, key: sec1(keys.privateKey) };
+  return { certificate, key: exportSec1(keys.privateKey) };
 }
 
-/** Issues a certificate of an authority whose key is an EC or RSA one in any PEM form. Rejects with `config` when the two do not belong together. `tls cert create`. */
-export async function issueAgentCertificate(authority: Authority, request: AgentCertificateRequest): Promise<Issued> {
+/**
+ * Issues an agent certificate (`tls cert create`). The CA key may be EC or RSA, in any PEM format.
+ * Rejects with `config` if it does not match the CA certificate.
+ */
+export async function issueAgentCertificate(ca: CertificateAuthority, request: AgentCertificateRequest): Promise<CertificateKeyPair> {
   const keys = await newKeys();
-  const signer = keyOf(authority);
-  const issuer = new x509.X509Certificate(authority.certificate);
-  const itsId = issuer.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId; // by whatever digest it was made
-  const algorithm = algorithmOf(signer);
+  const signer = loadSigningKey(ca);
+  const issuer = new x509.X509Certificate(ca.certificate);
+  // reused as is, since its digest algorithm is unknown
+  const issuerKeyId = issuer.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
+  const algorithm = getSigningAlgorithm(signer);
   const certificate = await signCertificate({
     subject: [{ CN: [request.commonName] }],
     issuer: issuer.subjectName,
@@ -71,46 +77,46 @@ export async function issueAgentCertificate(authority: Authority, request: Agent
         ? []
         : [new x509.ExtendedKeyUsageExtension(request.usages.map((usage) => x509.ExtendedKeyUsage[usage === "server" ? "serverAuth" : "clientAuth"]))]),
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
-      itsId === undefined ? await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey) : new x509.AuthorityKeyIdentifierExtension(itsId),
+      issuerKeyId === undefined ? await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey) : new x509.AuthorityKeyIdentifierExtension(issuerKeyId),
       new x509.SubjectAlternativeNameExtension([
         ...request.dnsNames.map((value) => ({ type: "dns" as const, value })),
         ...request.ipAddresses.map((value) => ({ type: "ip" as const, value })),
       ]),
     ],
   });
-  return { certificate, key: sec1(keys.privateKey) };
+  return { certificate, key: exportSec1(keys.privateKey) };
 }
 
 const CURVES: Readonly<Record<string, string>> = { prime256v1: "P-256", secp384r1: "P-384", secp521r1: "P-521" };
 /** RFC 5280 §4.2.1.10. */
 const NAME_CONSTRAINTS = "2.5.29.30";
 
-function keyOf({ certificate, key }: Authority): KeyObject {
+function loadSigningKey({ certificate, key }: CertificateAuthority): KeyObject {
   const signer = createPrivateKey(key);
   if (new SystemCertificate(certificate).checkPrivateKey(signer)) return signer;
-  throw new KvorumError("config", "The key is not that of the CA's certificate");
+  throw new KvorumError("config", "The private key does not match the CA certificate");
 }
 
-interface Signing {
+interface SigningAlgorithm {
   readonly name: string;
   readonly hash: string;
   readonly namedCurve?: string;
 }
 
-function algorithmOf({ asymmetricKeyType: type, asymmetricKeyDetails: details }: KeyObject): Signing {
+function getSigningAlgorithm({ asymmetricKeyType: type, asymmetricKeyDetails: details }: KeyObject): SigningAlgorithm {
   if (type === "rsa") return { name: "RSASSA-PKCS1-v1_5", hash: "SHA-256" };
   const namedCurve = type === "ec" ? CURVES[details?.namedCurve ?? ""] : undefined;
   if (namedCurve === undefined) throw new KvorumError("config", `Cannot sign with a key of type ${details?.namedCurve ?? type}: use an EC or RSA key`);
   return { name: "ECDSA", namedCurve, hash: "SHA-256" };
 }
 
-/** `EC PRIVATE KEY`, as Consul writes it. */
-function sec1(key: webcrypto.CryptoKey): string {
+/** Exports a key as a SEC 1 `EC PRIVATE KEY` PEM block, as Consul does. */
+function exportSec1(key: webcrypto.CryptoKey): string {
   return KeyObject.from(key).export({ format: "pem", type: "sec1" }).toString();
 }
 
-/** A critical list of permitted names, in DER. */
-function permitted(names: readonly string[]): Buffer {
+/** Encodes a name constraints extension with the permitted DNS names, in DER. */
+function encodeNameConstraints(names: readonly string[]): Buffer {
   const wrap = (tag: number, content: Buffer): Buffer => {
     const { length } = content;
     return Buffer.concat([Buffer.from(length < 128 ? [tag, length] : [tag, 0x82, length >> 8, length & 0xff]), content]);

@@ -2,5 +2,5 @@
 // before the library, and the bundler keeps that order only if the entry point imports it.
 import "./reflection.ts";
 
-export { createAgentAuthority, issueAgentCertificate } from "./agent-certificates.ts";
+export { createAgentCa, issueAgentCertificate } from "./agent-certificates.ts";
 export { createAuthority, createRequest, crossSign, describe, issue, sign } from "./x509.ts";

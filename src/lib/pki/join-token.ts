@@ -1,8 +1,8 @@
 import { createHash, X509Certificate } from "node:crypto";
 
-/** What a join token says: which authority the cluster has, and a secret of it. */
+/** The contents of a join token: the digest of the cluster's CA certificate and a secret. */
 export interface JoinToken {
-  /** SHA-256 of the authority's certificate, hex. */
+  /** Hex-encoded SHA-256 of the CA certificate. */
   readonly digest: string;
   readonly secret: string;
 }
@@ -11,19 +11,21 @@ const DIGEST_DIGITS = 50;
 const SECRET_DIGITS = 25;
 const BASE = 36;
 
-/** SHA-256 of a certificate (PEM, or DER as TLS gives it), hex. */
-export function digestOf(certificate: string | Buffer): string {
+/** Returns the hex-encoded SHA-256 of a certificate in PEM or DER format. */
+export function getCertificateDigest(certificate: string | Buffer): string {
   return createHash("sha256").update(new X509Certificate(certificate).raw).digest("hex");
 }
 
-/** `SWMTKN-1-<digest>-<secret>`, both of base 36, as Swarm mode has it. */
+/**
+ * Formats a token as `SWMTKN-1-<digest>-<secret>`, with both parts in base 36, as in Swarm mode.
+ */
 export function formatJoinToken(certificate: string, secret: string): string {
-  return `SWMTKN-1-${BigInt(`0x${digestOf(certificate)}`)
+  return `SWMTKN-1-${BigInt(`0x${getCertificateDigest(certificate)}`)
     .toString(BASE)
     .padStart(DIGEST_DIGITS, "0")}-${secret}`;
 }
 
-/** `undefined`: this is no join token. Blanks around it do not count. */
+/** Parses a join token, ignoring surrounding whitespace. Returns `undefined` if it is malformed. */
 export function parseJoinToken(text: string): JoinToken | undefined {
   const [, digits = "", secret = ""] = new RegExp(`^SWMTKN-1-([0-9a-z]{${DIGEST_DIGITS}})-([0-9a-z]{${SECRET_DIGITS}})$`).exec(text.trim()) ?? [];
   if (secret === "") return undefined;

@@ -1,4 +1,7 @@
-/** Life of an authority: nobody wants to renew the trust of a whole cluster, so it is longer than a cluster's. Swarm's 20 years. */
-export const AUTHORITY_YEARS = 20;
-/** Certificates are valid from this long ago, since clocks differ. */
+/**
+ * Lifetime of a CA. It should outlast the cluster, because replacing the root of trust is
+ * disruptive. Matches Swarm.
+ */
+export const CA_LIFETIME_YEARS = 20;
+/** Certificates are backdated by this much to allow for clock skew. */
 export const BACKDATED_MS = 3_600_000;

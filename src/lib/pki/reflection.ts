@@ -1,2 +1,5 @@
-/** @peculiar/x509 needs it when it is read. A module of its own, since the build moves the code of a package behind that of its neighbours. */
+/**
+ * @peculiar/x509 needs this polyfill at load time. It is a separate module because the bundler
+ * places package code after that of sibling modules.
+ */
 import "reflect-metadata";

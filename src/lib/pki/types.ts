@@ -1,31 +1,34 @@
-/** A certificate and its private key, both as PEM. */
-export interface Issued {
+/** A certificate and its private key, both in PEM format. */
+export interface CertificateKeyPair {
   readonly certificate: string;
   readonly key: string;
 }
-export type Authority = Issued;
+export type CertificateAuthority = CertificateKeyPair;
 
-/** What is sent to an authority to be signed (PKCS #10), and the private key, which stays. Both as PEM. */
+/**
+ * A PKCS #10 signing request and its private key, both in PEM format. Only the request is sent to
+ * the CA.
+ */
 export interface CertificateRequest {
   readonly request: string;
   readonly key: string;
 }
 
 export interface IssueRequest {
-  /** Parts of the subject: who it is, as what, in which cluster. */
+  /** The subject: the agent's identity, role and cluster. */
   readonly subject: { readonly commonName: string; readonly unit: string; readonly organization: string };
-  /** IP addresses and DNS names that it answers for. */
+  /** IP addresses and DNS names for the subject alternative names. */
   readonly addresses: readonly string[];
-  /** Milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly now: number;
   readonly lifeMs: number;
 }
 
-/** What anybody may know of an authority. */
-export interface AuthorityFacts {
-  /** As PEM. */
+/** The public information about a CA. */
+export interface CaInfo {
+  /** In PEM format. */
   readonly certificate: string;
-  /** Base 64 of its name and of its public key, each as DER. */
+  /** The Base64-encoded DER of the subject name and of the public key. */
   readonly subject: string;
   readonly publicKey: string;
 }

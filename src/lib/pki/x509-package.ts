@@ -1,4 +1,4 @@
-/** The one way to the package: whoever asks for its parts one by one gets them in another order from the build. */
+/** Import @peculiar/x509 only through this module. Otherwise the bundler changes the load order. */
 import "./reflection.ts";
 
 export * from "@peculiar/x509";

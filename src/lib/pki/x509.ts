@@ -1,7 +1,7 @@
 import { randomBytes, webcrypto } from "node:crypto";
 import { KvorumError } from "../util/errors.ts";
-import { AUTHORITY_YEARS, BACKDATED_MS } from "./limits.ts";
-import type { Authority, AuthorityFacts, CertificateRequest, Issued, IssueRequest } from "./types.ts";
+import { BACKDATED_MS, CA_LIFETIME_YEARS } from "./limits.ts";
+import type { CaInfo, CertificateAuthority, CertificateKeyPair, CertificateRequest, IssueRequest } from "./types.ts";
 import {
   AuthorityKeyIdentifierExtension,
   BasicConstraintsExtension,
@@ -30,22 +30,22 @@ export async function signCertificate(template: X509CertificateCreateWithKeyPara
   return `${certificate.toString("pem").trim()}\n`;
 }
 
-export async function createAuthority(name: string, now: number): Promise<Authority> {
+export async function createAuthority(name: string, now: number): Promise<CertificateAuthority> {
   const keys = await newKeys();
   const subject = [{ CN: [name] }];
   const certificate = await signCertificate({
     subject,
     issuer: subject,
     notBefore: new Date(now - BACKDATED_MS),
-    notAfter: new Date(now + AUTHORITY_YEARS * YEAR_MS),
+    notAfter: new Date(now + CA_LIFETIME_YEARS * YEAR_MS),
     publicKey: keys.publicKey,
     signingKey: keys.privateKey,
-    extensions: [...authorityExtensions(1), await SubjectKeyIdentifierExtension.create(keys.publicKey)],
+    extensions: [...buildCaExtensions(1), await SubjectKeyIdentifierExtension.create(keys.publicKey)],
   });
   return { certificate, key: await keyPem(keys) };
 }
 
-export async function crossSign({ certificate, key }: Authority, other: Authority, now: number): Promise<string> {
+export async function crossSign({ certificate, key }: CertificateAuthority, other: CertificateAuthority, now: number): Promise<string> {
   const [signer, subject] = [new X509Certificate(certificate), new X509Certificate(other.certificate)];
   return signCertificate({
     subject: subject.subjectName,
@@ -53,14 +53,14 @@ export async function crossSign({ certificate, key }: Authority, other: Authorit
     notBefore: new Date(now - BACKDATED_MS),
     notAfter: signer.notAfter,
     publicKey: await subject.publicKey.export(),
-    signingKey: await signingKeyOf(key),
-    extensions: [...authorityExtensions(0), ...(await keyIdentifiers(subject.publicKey, signer))],
+    signingKey: await importSigningKey(key),
+    extensions: [...buildCaExtensions(0), ...(await keyIdentifiers(subject.publicKey, signer))],
   });
 }
 
-export async function issue(authority: Authority, request: IssueRequest): Promise<Issued> {
+export async function issue(ca: CertificateAuthority, request: IssueRequest): Promise<CertificateKeyPair> {
   const keys = await newKeys();
-  return { certificate: await certify(authority, keys.publicKey, request), key: await keyPem(keys) };
+  return { certificate: await certify(ca, keys.publicKey, request), key: await keyPem(keys) };
 }
 
 export async function createRequest(): Promise<CertificateRequest> {
@@ -69,21 +69,24 @@ export async function createRequest(): Promise<CertificateRequest> {
   return { request: request.toString("pem"), key: await keyPem(keys) };
 }
 
-export async function sign(authority: Authority, text: string, request: IssueRequest): Promise<string> {
+export async function sign(ca: CertificateAuthority, text: string, request: IssueRequest): Promise<string> {
   let publicKey: webcrypto.CryptoKey | undefined;
   try {
     const asked = new Pkcs10CertificateRequest(text);
     if (await asked.verify()) publicKey = await asked.publicKey.export();
   } catch (error) {
-    throw new KvorumError("bad-request", "Cannot read certificate request", { cause: error });
+    throw new KvorumError("bad-request", "Failed to parse the certificate request", { cause: error });
   }
   if (publicKey === undefined) throw new KvorumError("bad-request", "Certificate request is not signed with its own key");
-  return certify(authority, publicKey, request);
+  return certify(ca, publicKey, request);
 }
 
-/** `below`: how many authorities may stand between it and a certificate. */
-function authorityExtensions(below: number): Extension[] {
-  return [new BasicConstraintsExtension(true, below, true), new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true)];
+/**
+ * Returns the extensions of a CA certificate. `pathLength` is the maximum number of intermediate
+ * CAs below it.
+ */
+function buildCaExtensions(pathLength: number): Extension[] {
+  return [new BasicConstraintsExtension(true, pathLength, true), new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true)];
 }
 
 /**
@@ -94,13 +97,13 @@ async function keyIdentifiers(subjectKey: PublicKey | webcrypto.CryptoKey, issue
   return [await SubjectKeyIdentifierExtension.create(subjectKey), await AuthorityKeyIdentifierExtension.create(issuer.publicKey)];
 }
 
-function signingKeyOf(key: string): Promise<webcrypto.CryptoKey> {
+function importSigningKey(key: string): Promise<webcrypto.CryptoKey> {
   return webcrypto.subtle.importKey("pkcs8", PemConverter.decodeFirst(key), ALGORITHM, false, ["sign"]);
 }
 
-async function certify(authority: Authority, publicKey: webcrypto.CryptoKey, { subject, addresses, now, lifeMs }: IssueRequest): Promise<string> {
-  const issuer = new X509Certificate(authority.certificate);
-  const signingKey = await signingKeyOf(authority.key);
+async function certify(ca: CertificateAuthority, publicKey: webcrypto.CryptoKey, { subject, addresses, now, lifeMs }: IssueRequest): Promise<string> {
+  const issuer = new X509Certificate(ca.certificate);
+  const signingKey = await importSigningKey(ca.key);
   return signCertificate({
     subject: [{ O: [subject.organization] }, { OU: [subject.unit] }, { CN: [subject.commonName] }],
     issuer: issuer.subjectName,
@@ -122,7 +125,7 @@ export function newKeys(): Promise<webcrypto.CryptoKeyPair> {
   return webcrypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
 }
 
-/** Positive, as RFC 5280 asks. */
+/** Generates a random serial number, which RFC 5280 requires to be positive. */
 export function newSerial(): string {
   const bytes = randomBytes(16);
   bytes[0] = ((bytes[0] ?? 0) & 0x7f) | 0x01;
@@ -133,7 +136,7 @@ async function keyPem({ privateKey }: webcrypto.CryptoKeyPair): Promise<string> 
   return `${PemConverter.encode(await webcrypto.subtle.exportKey("pkcs8", privateKey), PemConverter.PrivateKeyTag).trim()}\n`;
 }
 
-export function describe(certificate: string): AuthorityFacts {
+export function describe(certificate: string): CaInfo {
   const { subjectName, publicKey } = new X509Certificate(certificate);
   const base64 = (bytes: ArrayBuffer): string => Buffer.from(bytes).toString("base64");
   return { certificate, subject: base64(subjectName.toArrayBuffer()), publicKey: base64(publicKey.rawData) };

@@ -1,6 +1,6 @@
 import { type ByteString, byteStringToUtf8, utf8ToByteString } from "../../lib/util/byte-string.ts";
 import { PrefixTree } from "./prefix-tree.ts";
-import type { Access, NamedResource, NamedRule, PolicyRules, GlobalResource } from "./rules.ts";
+import type { Access, GlobalResource, NamedResource, NamedRule, PolicyRules } from "./rules.ts";
 
 /** Makes access decisions for one token, falling back to the default policy. */
 export interface Authorizer {
@@ -64,7 +64,8 @@ export function createAuthorizer(
   }
   const allowByDefault = defaultAccess === "allow";
   if (!needsHost) whole.host ??= "write";
-  const decide = (rule: Access | undefined, wanted: "read" | "list" | "write"): boolean => (rule === undefined ? allowByDefault : ACCESS_LEVELS[rule] >= ACCESS_LEVELS[wanted]);
+  const decide = (rule: Access | undefined, wanted: "read" | "list" | "write"): boolean =>
+    rule === undefined ? allowByDefault : ACCESS_LEVELS[rule] >= ACCESS_LEVELS[wanted];
   // Format the denial lazily: list filtering checks every row and never reads the reason.
   let denial: { readonly what: string; readonly name: string | undefined; readonly access: string } | undefined;
   const recordDecision = (allowed: boolean, what: string, name: string | undefined, access: string): boolean => {

@@ -1,7 +1,7 @@
 import type { Expression } from "./expression.ts";
-import type { FilterType, FilterPredicate } from "./types.ts";
-import { MAX_CACHED_FILTERS, MAX_CACHED_FILTER_LENGTH } from "./limits.ts";
+import { MAX_CACHED_FILTER_LENGTH, MAX_CACHED_FILTERS } from "./limits.ts";
 import { parseExpression } from "./parse.ts";
+import type { FilterPredicate, FilterType } from "./types.ts";
 
 /** Compiles an expression to a predicate for the specified row type. Throws `FilterError`. */
 export function compileFilter<T>(expression: string, kind: FilterType<T>): FilterPredicate<T> {

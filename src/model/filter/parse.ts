@@ -1,6 +1,6 @@
-import type { Expression, Match, Operator } from "./expression.ts";
 import { FilterSyntaxError } from "./errors.ts";
-import { MAX_FILTER_DEPTH, MAX_EXPRESSION_LENGTH } from "./limits.ts";
+import type { Expression, Match, Operator } from "./expression.ts";
+import { MAX_EXPRESSION_LENGTH, MAX_FILTER_DEPTH } from "./limits.ts";
 import { Scanner } from "./scanner.ts";
 import { unquote } from "./unquote.ts";
 
@@ -167,7 +167,9 @@ class Parser {
 
   /** Parses a value. A bare word, including a dotted one, is a string literal. */
   #value(): string | undefined {
-    return this.#scanner.attempt(() => this.#selector())?.join(".") ?? this.#scanner.attempt(() => this.#number()) ?? this.#scanner.attempt(() => this.#string());
+    return (
+      this.#scanner.attempt(() => this.#selector())?.join(".") ?? this.#scanner.attempt(() => this.#number()) ?? this.#scanner.attempt(() => this.#string())
+    );
   }
 
   #number(): string | undefined {
@@ -178,7 +180,8 @@ class Parser {
       this.#scanner.many(DIGIT, "[0-9]");
     }
     this.#scanner.attempt(() => (this.#scanner.literal(".") && this.#scanner.many(DIGIT, "[0-9]") ? true : undefined));
-    if (!/^(?:[ \t\r\n)]|$)/.test(this.#scanner.text.slice(this.#scanner.at, this.#scanner.at + 1))) throw this.#scanner.ruleError("number", "Invalid number literal");
+    if (!/^(?:[ \t\r\n)]|$)/.test(this.#scanner.text.slice(this.#scanner.at, this.#scanner.at + 1)))
+      throw this.#scanner.ruleError("number", "Invalid number literal");
     return this.#scanner.text.slice(from, this.#scanner.at);
   }
 

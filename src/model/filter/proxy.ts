@@ -1,4 +1,4 @@
-import { field, type FilterType, listOf, struct, stringType, booleanType, integerType } from "./types.ts";
+import { booleanType, type FilterType, field, integerType, listOf, stringType, struct } from "./types.ts";
 
 /** Proxy settings are stored as raw JSON. Missing fields read as Go zero values. */
 type Settings = unknown;

@@ -1,8 +1,8 @@
 import { goQuote } from "../../lib/util/go-quote.ts";
 import { LinearPattern } from "../../lib/util/linear-pattern.ts";
-import type { Match, Operator } from "./expression.ts";
 import { FilterError } from "./errors.ts";
-import { parseFilterInteger, parseFilterBoolean } from "./numbers.ts";
+import type { Match, Operator } from "./expression.ts";
+import { parseFilterBoolean, parseFilterInteger } from "./numbers.ts";
 
 /** Tests whether a value satisfies a comparison. */
 export type FilterPredicate<T> = (value: T) => boolean;

@@ -7,7 +7,7 @@ import { grantsHostPrivileges } from "./host-privileges.ts";
 import { MAX_WARNINGS } from "./limits.ts";
 import { checkMetadataSize } from "./metadata-size.ts";
 import type { TaskCounts } from "./services/task-counts.ts";
-import { readBody, type GoSchema } from "./shapes/go-schema.ts";
+import { type GoSchema, readBody } from "./shapes/go-schema.ts";
 
 /** Reports the status of published ports on nodes. */
 export interface NodePorts {

@@ -1,15 +1,15 @@
 import { type ConfigRow, newSwarmId, type SecretRow, type SwarmChange } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
-import { respond, decodeRequestBody, type Call, EMPTY, type Handler, NO_CONTENT, write } from "./call.ts";
+import { type Call, decodeRequestBody, EMPTY, type Handler, NO_CONTENT, respond, write } from "./call.ts";
 import { badRequest, invalid, outOfSequence, rpcError } from "./errors.ts";
-import { matchesPrefixFilter, parseFilters, hasLabels, matchesFilter } from "./filters.ts";
+import { hasLabels, matchesFilter, matchesPrefixFilter, parseFilters } from "./filters.ts";
 import { metaJson } from "./json/common.ts";
 import { MAX_CONFIG_BYTES, MAX_SECRET_BYTES } from "./limits.ts";
 import { checkFileName } from "./names.ts";
-import { resolveReference, listRows } from "./references.ts";
+import { listRows, resolveReference } from "./references.ts";
 import { isOlderApiVersion } from "./services/input.ts";
-import { configSpec, secretSpec } from "./shapes/objects.ts";
 import type { Decoded } from "./shapes/go-schema.ts";
+import { configSpec, secretSpec } from "./shapes/objects.ts";
 
 /**
  * Secrets and configs differ in their size limit and visibility, and only secrets can use a driver.
@@ -44,7 +44,9 @@ export function createFileHandlers(kind: FileKind): FileHandlers {
       const wanted = ["names", "name", "id"].filter((name) => (filters.get(name) ?? []).length > 0);
       const named = ({ id, spec }: Row): boolean =>
         wanted.length === 0 ||
-        wanted.some((name) => (name === "names" ? matchesFilter(filters, name, spec.Name) : matchesPrefixFilter(filters, name, name === "id" ? id : spec.Name)));
+        wanted.some((name) =>
+          name === "names" ? matchesFilter(filters, name, spec.Name) : matchesPrefixFilter(filters, name, name === "id" ? id : spec.Name),
+        );
       const rows = listRows<Row>(call.view[table]).filter((row) => named(row) && hasLabels(filters, "label", row.spec.Labels));
       return respond(
         200,

@@ -23,7 +23,8 @@ export function parseFilters({ query }: Pick<Call, "query">, known: readonly str
 
 function decodeFilters(text: string, status: number): Filters {
   if (text === "") return new Map();
-  const typeError = (what: JsonValue, type: string): SwarmApiError => new SwarmApiError(status, `json: cannot unmarshal ${getJsonTypeName(what)} into Go value of type ${type}`);
+  const typeError = (what: JsonValue, type: string): SwarmApiError =>
+    new SwarmApiError(status, `json: cannot unmarshal ${getJsonTypeName(what)} into Go value of type ${type}`);
   const value = parseFilterJson(text, status);
   if (value === null) return new Map();
   if (!isJsonObject(value)) throw typeError(value, "map[string]map[string]bool");

@@ -1,7 +1,7 @@
 import type { EngineRequest, EngineResponse } from "../../model/index.ts";
 import type { OrchestratorContext, OrchestratorService } from "../../server/index.ts";
-import { respond, type Call, type Handler, type NodePorts, StaleViewError } from "./call.ts";
-import { SwarmApiError, internalError, notFound, outOfSequence } from "./errors.ts";
+import { type Call, type Handler, type NodePorts, respond, StaleViewError } from "./call.ts";
+import { internalError, notFound, outOfSequence, SwarmApiError } from "./errors.ts";
 import { createFileHandlers } from "./files.ts";
 import { MAX_ATTEMPTS } from "./limits.ts";
 import { createNetwork } from "./networks/create.ts";

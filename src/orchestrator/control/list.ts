@@ -1,7 +1,7 @@
 import { type JsonValue, writeLargeJson } from "../../lib/util/json.ts";
 import type { EngineResponse } from "../../model/index.ts";
 import { TimeSlicer } from "../time-slicer.ts";
-import { respond, type Call } from "./call.ts";
+import { type Call, respond } from "./call.ts";
 import { LIST_CHUNK_ROWS } from "./limits.ts";
 
 /**

@@ -23,7 +23,24 @@ export function checkFileName(name: string): void {
   }
 }
 
-const ADJECTIVES = ["amber", "brisk", "calm", "clear", "cosy", "deep", "eager", "fair", "gentle", "keen", "lively", "mellow", "neat", "quick", "quiet", "sunny"];
+const ADJECTIVES = [
+  "amber",
+  "brisk",
+  "calm",
+  "clear",
+  "cosy",
+  "deep",
+  "eager",
+  "fair",
+  "gentle",
+  "keen",
+  "lively",
+  "mellow",
+  "neat",
+  "quick",
+  "quiet",
+  "sunny",
+];
 const NOUNS = [
   "anchor",
   "beacon",

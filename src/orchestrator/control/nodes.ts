@@ -1,8 +1,8 @@
 import { listMissingCapabilities, type NodeRow, type NodeSpec, type SwarmChange } from "../../model/index.ts";
 import { hasLeft, withoutTimes } from "../plan/index.ts";
-import { respond, decodeRequestBody, type Call, EMPTY, type Handler, write } from "./call.ts";
+import { type Call, decodeRequestBody, EMPTY, type Handler, respond, write } from "./call.ts";
 import { badRequest, internalError, outOfSequence, rpcError } from "./errors.ts";
-import { matchesPrefixFilter, type Filters, parseFilters, hasLabels, matchesFilter } from "./filters.ts";
+import { type Filters, hasLabels, matchesFilter, matchesPrefixFilter, parseFilters } from "./filters.ts";
 import { getManagers, nodeJson } from "./json/node.ts";
 import { MAX_REMOVED_AGENTS } from "./limits.ts";
 import { respondWithList } from "./list.ts";
@@ -96,7 +96,8 @@ export const removeNode: Handler = async (call) => {
       `node ${node.id} is a cluster manager and is a member of the raft cluster. It must be demoted to worker before removal`,
     );
   }
-  if (!parseLenientFlag(call, "force") && node.status.state === "ready") throw rpcError("FailedPrecondition", `node ${node.id} is not down and can't be removed`);
+  if (!parseLenientFlag(call, "force") && node.status.state === "ready")
+    throw rpcError("FailedPrecondition", `node ${node.id} is not down and can't be removed`);
   await write(call, { table: "nodes", seen: node.modifyIndex, delete: node.id }, ...banAgent(call, node));
   await context.removeServer(node.agentId);
   return EMPTY;

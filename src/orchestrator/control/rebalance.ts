@@ -1,7 +1,7 @@
 import type { ServiceRow } from "../../model/index.ts";
 import { previewRebalancing, withoutTimes } from "../plan/index.ts";
 import { TimeSlicer } from "../time-slicer.ts";
-import { respond, type Call, type Handler, write } from "./call.ts";
+import { type Call, type Handler, respond, write } from "./call.ts";
 import { findService, listRows } from "./references.ts";
 
 /**

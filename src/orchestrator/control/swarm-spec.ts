@@ -2,8 +2,8 @@ import type { SwarmSpec } from "../../model/index.ts";
 import { RESTART_GRACE_LABEL } from "../plan/index.ts";
 import { badRequest, invalid, rpcError } from "./errors.ts";
 import { checkDuration } from "./services/labels.ts";
-import type { swarmSpec } from "./shapes/objects.ts";
 import type { Decoded } from "./shapes/go-schema.ts";
+import type { swarmSpec } from "./shapes/objects.ts";
 
 type SwarmSpecInput = Decoded<typeof swarmSpec>;
 

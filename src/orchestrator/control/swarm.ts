@@ -1,8 +1,8 @@
-import { createAuthority, crossSign, describeAuthority, formatJoinToken } from "../../lib/pki/index.ts";
+import { createCa, crossSign, formatJoinToken, parseCaInfo } from "../../lib/pki/index.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { type AuthorityRotation, agentAuthorityOf, type ClusterRow, newSwarmId } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
-import { respond, decodeRequestBody, type Call, EMPTY, type Handler, write } from "./call.ts";
+import { type Call, decodeRequestBody, EMPTY, type Handler, respond, write } from "./call.ts";
 import { badRequest, internalError, outOfSequence } from "./errors.ts";
 import { metaJson } from "./json/common.ts";
 import { getManagers } from "./json/node.ts";
@@ -83,7 +83,7 @@ async function rotateCa(cluster: ClusterRow, now: number): Promise<Pick<ClusterR
     throw internalError("rpc error: code = FailedPrecondition desc = A CA rotation is in progress: wait until all nodes are back, or remove the lost nodes");
   const before = agentAuthorityOf(cluster);
   // TLS looks up CAs by subject name, so each CA needs a distinct name.
-  const authority = await createAuthority(`swarm-ca ${now}`, now);
+  const authority = await createCa(`swarm-ca ${now}`, now);
   return { authority, rotation: { former: before.certificate, crossSigned: await crossSign(before, authority, now) } };
 }
 
@@ -120,6 +120,6 @@ async function clusterJson(cluster: ClusterRow): Promise<Readonly<Record<string,
 
 /** Serializes the CA that all nodes of the cluster trust. */
 export async function tlsJson(certificate: string): Promise<Readonly<Record<string, string>>> {
-  const { subject, publicKey } = await describeAuthority(certificate);
+  const { subject, publicKey } = await parseCaInfo(certificate);
   return { TrustRoot: certificate, CertIssuerSubject: subject, CertIssuerPublicKey: publicKey };
 }

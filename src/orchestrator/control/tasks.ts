@@ -1,9 +1,9 @@
 import { TASK_STATES, type TaskRow } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
 import { haveSameWorkload } from "../plan/index.ts";
-import { respond, type Handler } from "./call.ts";
+import { type Handler, respond } from "./call.ts";
 import { internalError } from "./errors.ts";
-import { matchesPrefixFilter, type Filters, parseFilters, hasLabels, matchesFilter } from "./filters.ts";
+import { type Filters, hasLabels, matchesFilter, matchesPrefixFilter, parseFilters } from "./filters.ts";
 import { taskJson } from "./json/task.ts";
 import { respondWithList } from "./list.ts";
 import { findNode, findService, findTask, listRows, taskName } from "./references.ts";

@@ -2,10 +2,10 @@ import { goJsonTime } from "../../lib/platform/index.ts";
 import type { Explanation, ServiceRow, TaskRow } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
 import { getNextRunTime } from "../next-run.ts";
-import { explain, explainPort, type Subject, getJobSchedule } from "../plan/index.ts";
+import { explain, explainPort, getJobSchedule, type Subject } from "../plan/index.ts";
 import { TimeSlicer } from "../time-slicer.ts";
-import { respond, type Call, type Handler } from "./call.ts";
-import { badRequest, SwarmApiError, notFound } from "./errors.ts";
+import { type Call, type Handler, respond } from "./call.ts";
+import { badRequest, notFound, SwarmApiError } from "./errors.ts";
 import { findNode, findService, findTask, getNodeHostname, listRows } from "./references.ts";
 
 const FINDERS: readonly ((view: SwarmView, name: string) => Subject)[] = [

@@ -1,10 +1,10 @@
 import type { ServiceRow, TaskRow } from "../../model/index.ts";
 import { getSpreadValues } from "./candidates.ts";
 import { findFailingFilter } from "./filters.ts";
-import { PLACEMENT_LABEL, VOLUMES_LABEL, getNormalizedLabel } from "./labels.ts";
-import { getTaskRequirements } from "./task-requirements.ts";
+import { getNormalizedLabel, PLACEMENT_LABEL, VOLUMES_LABEL } from "./labels.ts";
 import type { Host } from "./node-loads.ts";
 import type { PlanState } from "./plan-state.ts";
+import { getTaskRequirements } from "./task-requirements.ts";
 import { isStateful } from "./volumes.ts";
 
 /** A proposed move of a task to a less loaded node. */

@@ -1,7 +1,7 @@
 import type { NodeRow, ServiceRow, SwarmChange, TaskReasonBy, TaskRow } from "../../model/index.ts";
 import { type Fitness, FitnessChecker } from "./fitness.ts";
 import type { PlanState } from "./plan-state.ts";
-import { type ServiceTasks, type Slot, type SlotKey, getSlotKey } from "./service-tasks.ts";
+import { getSlotKey, type ServiceTasks, type Slot, type SlotKey } from "./service-tasks.ts";
 import { SpecMatcher } from "./spec-matcher.ts";
 import { isRunning } from "./states.ts";
 

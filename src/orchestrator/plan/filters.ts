@@ -1,8 +1,8 @@
 import { CAPABILITY_TITLES, type Platform } from "../../model/index.ts";
 import { findUnmet } from "./capabilities.ts";
 import { getFreeGenericResources } from "./generic-resources.ts";
-import type { TaskRequirements } from "./task-requirements.ts";
 import type { Host } from "./node-loads.ts";
+import type { TaskRequirements } from "./task-requirements.ts";
 
 export type FilterName = "ready" | "capabilities" | "resources" | "plugins" | "constraints" | "platform" | "host-ports" | "max-replicas";
 
@@ -117,7 +117,9 @@ function hasPlatform({ node }: Host, { platforms }: TaskRequirements): boolean {
   if (platforms.length === 0) return true;
   const own = node.description?.Platform;
   const same = (wanted: string | undefined, actual: string | undefined): boolean => wanted === undefined || wanted === "" || wanted === actual;
-  return platforms.some(({ OS, Architecture }: Platform) => same(OS, own?.OS) && same(normalizeArchitecture(Architecture), normalizeArchitecture(own?.Architecture)));
+  return platforms.some(
+    ({ OS, Architecture }: Platform) => same(OS, own?.OS) && same(normalizeArchitecture(Architecture), normalizeArchitecture(own?.Architecture)),
+  );
 }
 
 function normalizeArchitecture(architecture: string | undefined): string | undefined {

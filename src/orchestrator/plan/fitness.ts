@@ -2,7 +2,7 @@ import { CAPABILITY_TITLES, driverCapability, isOnLostEngine, type NodeRow, type
 import { compileConstraints, type NodeTest } from "./constraint-match.ts";
 import { type Host, isPlaced, type NodeLoads } from "./node-loads.ts";
 import { hasLeft } from "./node-status.ts";
-import { isWithinCapacity, findOvercommittedTasks } from "./overcommit.ts";
+import { findOvercommittedTasks, isWithinCapacity } from "./overcommit.ts";
 import { isWanted, mayHaveStarted } from "./states.ts";
 
 /**

@@ -1,6 +1,6 @@
 import type { GenericResource } from "../../model/index.ts";
-import type { TaskRequirements } from "./task-requirements.ts";
 import type { Host } from "./node-loads.ts";
+import type { TaskRequirements } from "./task-requirements.ts";
 
 interface FreeResources {
   readonly amount: number;

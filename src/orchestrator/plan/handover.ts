@@ -3,10 +3,10 @@ import type { Draft } from "./draft.ts";
 import { findFailingFilter } from "./filters.ts";
 import { MAX_LOST_SHUTDOWN_DELAY_MS } from "./limits.ts";
 import { mayRunUntil } from "./liveness.ts";
-import { getTaskRequirements } from "./task-requirements.ts";
 import { splitByJobRun } from "./restart.ts";
-import { type Slot, getSlotKey } from "./service-tasks.ts";
+import { getSlotKey, type Slot } from "./service-tasks.ts";
 import { hasEnded, isRunning, isWanted, rank } from "./states.ts";
+import { getTaskRequirements } from "./task-requirements.ts";
 
 const PREPARED = rank("ready");
 

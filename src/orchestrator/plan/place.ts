@@ -3,13 +3,13 @@ import { Candidates } from "./candidates.ts";
 import type { Draft } from "./draft.ts";
 import { allocateTaskAddresses } from "./endpoint.ts";
 import { buildFailureHistory } from "./failure-history.ts";
-import { findFailingFilter, explain, explainMissingCapability, type FilterName } from "./filters.ts";
+import { explain, explainMissingCapability, type FilterName, findFailingFilter } from "./filters.ts";
 import { claimGenericResources } from "./generic-resources.ts";
-import { type TaskRequirements, getTaskRequirements } from "./task-requirements.ts";
 import type { Host } from "./node-loads.ts";
 import { hasEnded, isWanted } from "./states.ts";
 import { nodeOrder } from "./strategy.ts";
-import { type DataNode, getTaskDataNode, findDataHost, listLocalVolumes } from "./volumes.ts";
+import { getTaskRequirements, type TaskRequirements } from "./task-requirements.ts";
+import { type DataNode, findDataHost, getTaskDataNode, listLocalVolumes } from "./volumes.ts";
 
 /** Assigns a node to each unscheduled task. Tasks with the same spec are scheduled as a group. */
 export function placeTasks(draft: Draft): void {
@@ -102,7 +102,11 @@ function ensureAddresses(draft: Draft, task: TaskRow): TaskRow | undefined {
   return undefined;
 }
 
-function assign(draft: Draft, task: TaskRow, { host, needs, candidates }: { readonly host: Host; readonly needs: TaskRequirements; readonly candidates: number }): void {
+function assign(
+  draft: Draft,
+  task: TaskRow,
+  { host, needs, candidates }: { readonly host: Host; readonly needs: TaskRequirements; readonly candidates: number },
+): void {
   const { now, index } = draft.context;
   const cause = task.reason ?? { by: "scheduler", message: "" };
   draft.put({

@@ -2,17 +2,17 @@ import { differences } from "../../lib/util/cow-diff.ts";
 import { CowTree } from "../../lib/util/cow-tree.ts";
 import type { NetworkRow, NodeRow, ServiceRow, SwarmChange, TaskRow } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
-import { PlanQueue } from "./plan-queue.ts";
 import { allocateNetwork } from "./allocate-network.ts";
 import { Draft, type PlanContext, withoutTimes } from "./draft.ts";
 import { REBALANCE_LABEL } from "./labels.ts";
 import { DEFAULT_TASK_HISTORY, LOST_SHUTDOWN_DELAY_MS, MAX_LOST_SHUTDOWN_DELAY_MS } from "./limits.ts";
 import type { NetworkAllocator } from "./networks.ts";
 import { isUnplaced } from "./place.ts";
+import { PlanQueue } from "./plan-queue.ts";
 import { PlanState } from "./plan-state.ts";
 import { planRemoval } from "./removal.ts";
 import { planService } from "./service.ts";
-import { ServiceTasks, getSlotKey } from "./service-tasks.ts";
+import { getSlotKey, ServiceTasks } from "./service-tasks.ts";
 import { hasEnded, isRunning, isWanted } from "./states.ts";
 import { needsSlotData } from "./volumes.ts";
 
@@ -198,7 +198,11 @@ export class Planner {
       slots.some((slot) => slot.some(isUnplaced)),
     );
     setMembership(this.#awaitingStart, service.id, isChanging || handovers.length > 0);
-    setMembership(this.#awaitingFailover, service.id, !isChanging && handovers.every(([, ...older]) => older.every((task) => draft.getFitness(task).kind === "lost")));
+    setMembership(
+      this.#awaitingFailover,
+      service.id,
+      !isChanging && handovers.every(([, ...older]) => older.every((task) => draft.getFitness(task).kind === "lost")),
+    );
   }
 
   /** Requeues the objects whose changes were rejected because of a concurrent write. */

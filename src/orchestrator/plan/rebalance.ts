@@ -1,7 +1,7 @@
 import { findBestMove, getUnmovableReason } from "./balance.ts";
 import type { Draft } from "./draft.ts";
-import { REBALANCE_LABEL, getNormalizedLabel } from "./labels.ts";
-import { DEFAULT_MONITOR_MS, RECOVERY_PAUSE_MS, NODE_FAILURE_WINDOW_MS } from "./limits.ts";
+import { getNormalizedLabel, REBALANCE_LABEL } from "./labels.ts";
+import { DEFAULT_MONITOR_MS, NODE_FAILURE_WINDOW_MS, RECOVERY_PAUSE_MS } from "./limits.ts";
 import { addTask } from "./new-task.ts";
 import { isRunning, isWanted, nanosToMs } from "./states.ts";
 

@@ -161,5 +161,7 @@ function withVersion(service: ServiceRow, version: ServiceVersion, at: number, w
 function addVersion({ spec, versions }: ServiceRow, at: number, wasHealthy: boolean): readonly ServiceVersion[] {
   const all = [{ number: (versions[0]?.number ?? 0) + 1, spec, at, ...(wasHealthy ? {} : { unhealthy: true }) }, ...versions];
   const healthyAt = all.findIndex(({ unhealthy }) => unhealthy !== true);
-  return healthyAt < MAX_SERVICE_VERSIONS ? all.slice(0, MAX_SERVICE_VERSIONS) : [...all.slice(0, MAX_SERVICE_VERSIONS - 1), ...all.slice(healthyAt, healthyAt + 1)];
+  return healthyAt < MAX_SERVICE_VERSIONS
+    ? all.slice(0, MAX_SERVICE_VERSIONS)
+    : [...all.slice(0, MAX_SERVICE_VERSIONS - 1), ...all.slice(healthyAt, healthyAt + 1)];
 }

@@ -1,6 +1,6 @@
 import type { ServiceRow, TaskRow } from "../../model/index.ts";
 import type { Draft } from "./draft.ts";
-import { OVERLAP_LABEL, SCHEDULE_LABEL, TIME_ZONE_LABEL, getNormalizedLabel } from "./labels.ts";
+import { getNormalizedLabel, OVERLAP_LABEL, SCHEDULE_LABEL, TIME_ZONE_LABEL } from "./labels.ts";
 import { MAX_OVERLAPPING_RUNS } from "./limits.ts";
 import { hasEnded, isWanted } from "./states.ts";
 

@@ -1,6 +1,7 @@
 import type { Draft } from "./draft.ts";
 import { planEndpoint } from "./endpoint.ts";
 import { planGlobal } from "./global.ts";
+import { planHandover } from "./handover.ts";
 import { reapTasks } from "./history.ts";
 import { planJob } from "./jobs.ts";
 import { placeTasks } from "./place.ts";
@@ -8,7 +9,6 @@ import { planRebalancing } from "./rebalance.ts";
 import { planReplicas } from "./replicated.ts";
 import { planRestarts } from "./restart.ts";
 import { planSchedule } from "./schedule.ts";
-import { planHandover } from "./handover.ts";
 import { planUpdate } from "./update.ts";
 import { recordBindings } from "./volumes.ts";
 

@@ -1,7 +1,7 @@
 import type { ServiceRow } from "../../model/index.ts";
-import { PLACEMENT_LABEL, getNormalizedLabel } from "./labels.ts";
-import type { TaskRequirements } from "./task-requirements.ts";
+import { getNormalizedLabel, PLACEMENT_LABEL } from "./labels.ts";
 import type { Host } from "./node-loads.ts";
+import type { TaskRequirements } from "./task-requirements.ts";
 
 /** Ranks nodes by ascending score, then by ascending tie-break value. */
 export interface NodeOrder {

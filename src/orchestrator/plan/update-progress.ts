@@ -3,7 +3,7 @@ import type { Draft } from "./draft.ts";
 import { DEFAULT_MONITOR_MS } from "./limits.ts";
 import { isSlotExhausted } from "./restart.ts";
 import { endedEarly } from "./restart-policy.ts";
-import { type Slot, getSlotKey } from "./service-tasks.ts";
+import { getSlotKey, type Slot } from "./service-tasks.ts";
 import { hasEnded, isRunning, isWanted, nanosToMs } from "./states.ts";
 
 /**

@@ -4,7 +4,7 @@ import type { Draft } from "./draft.ts";
 import { CANARY_LABEL, UPDATE_DEADLINE_LABEL } from "./labels.ts";
 import { DEFAULT_UPDATE_DEADLINE_MS } from "./limits.ts";
 import { addTask } from "./new-task.ts";
-import { revertService, createUpdateStatus } from "./revisions.ts";
+import { createUpdateStatus, revertService } from "./revisions.ts";
 import type { Slot } from "./service-tasks.ts";
 import { isRunning, isWanted, nanosToMs } from "./states.ts";
 import { computeUpdateProgress } from "./update-progress.ts";
@@ -27,7 +27,8 @@ export function planUpdate(draft: Draft): void {
   }
   const total = progress.outdated.length + progress.renewed;
   const [failed] = progress.failed;
-  if (failed !== undefined && progress.failed.length / total > config.MaxFailureRatio && config.FailureAction !== "continue") return handleUpdateFailure(draft, config, failed);
+  if (failed !== undefined && progress.failed.length / total > config.MaxFailureRatio && config.FailureAction !== "continue")
+    return handleUpdateFailure(draft, config, failed);
   const canaries = getCanaryLimit(draft.service, total);
   const workers = config.Parallelism === 0 ? Number.POSITIVE_INFINITY : config.Parallelism;
   const next = progress.outdated.slice(0, Math.max(0, Math.min(workers - progress.busy, canaries - progress.renewed)));

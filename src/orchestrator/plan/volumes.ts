@@ -1,6 +1,6 @@
 import type { Mount, NodeRow, ServiceRow, TaskRow, TaskSpec, VolumeBinding } from "../../model/index.ts";
 import type { Draft } from "./draft.ts";
-import { VOLUMES_LABEL, getNormalizedLabel } from "./labels.ts";
+import { getNormalizedLabel, VOLUMES_LABEL } from "./labels.ts";
 import { hasStarted, mayRunUntil } from "./liveness.ts";
 import type { Host, NodeLoads } from "./node-loads.ts";
 import type { Slot } from "./service-tasks.ts";

@@ -2,7 +2,7 @@ import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import { withDenialDetail } from "../../model/acl/index.ts";
 import type { MethodName, RequestOf, ResponseOf, TxnAnswer } from "../../model/index.ts";
 import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
-import { type AclGate, requirePermission, type Requester, type ResponseValue } from "./gate.ts";
+import { type AclGate, type Requester, type ResponseValue, requirePermission } from "./gate.ts";
 import { ACL_GATES } from "./gates.ts";
 import { type AccessSettings, TokenResolver } from "./tokens.ts";
 import { findDeniedOps } from "./transactions.ts";
@@ -40,7 +40,9 @@ export class Access {
       const rejected = rejectedTransaction(method, requester, request);
       if (rejected !== undefined) return { ...found, value: rejected as V };
       // The casts are safe because `V` is the value type of this method's reader.
-      return gate.show === undefined ? found : { ...STABLE_SHAPE, ...found, value: gate.show(requester, found.value as ResponseValue<ResponseOf<M>>, request) as V };
+      return gate.show === undefined
+        ? found
+        : { ...STABLE_SHAPE, ...found, value: gate.show(requester, found.value as ResponseValue<ResponseOf<M>>, request) as V };
     };
   }
 

@@ -1,21 +1,21 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { type EngineRequest, LOGS_EVENT, type MethodName, type PreparedQuery, REMOTE_EXEC_EVENT, USER_EVENT_PREFIX } from "../../model/index.ts";
-import { deny, type AclGate, requirePermission, type Requester } from "./gate.ts";
+import { type AclGate, deny, type Requester, requirePermission } from "./gate.ts";
 import { checkDeregistration, checkRegistration } from "./registrations.ts";
 import { checkKvWrite, filterTxnResults } from "./transactions.ts";
 import {
   canReadNode,
   canReadService,
-  filterVisible,
-  redactTokenSecrets,
-  filterReadableChecks,
   filterNodeDump,
-  filterQueryResults,
-  filterReadableInstances,
   filterNodeServices,
-  filterReadableNodes,
   filterPreparedQuery,
+  filterQueryResults,
+  filterReadableChecks,
+  filterReadableInstances,
+  filterReadableNodes,
+  filterVisible,
   redactJoinTokens,
+  redactTokenSecrets,
 } from "./visible.ts";
 
 const OPEN = {};

@@ -1,5 +1,5 @@
 import type { CatalogNode, Registration, ServiceInstance } from "../../model/index.ts";
-import { requirePermission, type Requester } from "./gate.ts";
+import { type Requester, requirePermission } from "./gate.ts";
 
 /** Returns the node's current registration, or `undefined` if the node does not exist. */
 function getRegisteredNode({ state }: Requester, node: string): { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined {
@@ -15,7 +15,8 @@ export function checkRegistration(requester: Requester, { node, skipNodeUpdate, 
   const existing = getRegisteredNode(requester, node.node);
   const getServiceName = (id: string): string | undefined => existing?.services.find((instance) => instance.id === id)?.service;
   if (existing === undefined || (!skipNodeUpdate && hasNodeChanged(existing.node, node))) requirePermission(may.allows("node", node.node, "write"));
-  const requireServiceWrite = (name: string, id: string): void => requirePermission(may.allows("service", name, "write") || canRegisterTask(requester, node.node, { id, name }));
+  const requireServiceWrite = (name: string, id: string): void =>
+    requirePermission(may.allows("service", name, "write") || canRegisterTask(requester, node.node, { id, name }));
   if (service !== undefined) {
     requireServiceWrite(service.service, service.id);
     const before = getServiceName(service.id === "" ? service.service : service.id);

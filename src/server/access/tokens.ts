@@ -2,7 +2,7 @@ import { ALLOW_ALL, type Authorizer, createAuthorizerFromGrants } from "../../mo
 import { type AclTokenRow, ANONYMOUS_SECRET } from "../../model/index.ts";
 import type { StateStore } from "../state/index.ts";
 import { unknownTokenError } from "./gate.ts";
-import { resolveTokenGrants, NO_GRANTS } from "./grants.ts";
+import { NO_GRANTS, resolveTokenGrants } from "./grants.ts";
 
 /** The server's ACL configuration. */
 export interface AccessSettings {

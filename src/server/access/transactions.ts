@@ -1,7 +1,7 @@
 import { unreachable } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { CatalogVerb, Check, KvRead, KvWrite, ServiceInstance, TxnAnswer, TxnError, TxnOp, TxnResult } from "../../model/index.ts";
-import { requirePermission, type Requester } from "./gate.ts";
+import { type Requester, requirePermission } from "./gate.ts";
 import { checkDeregistration } from "./registrations.ts";
 import { canReadNode, canReadService, filterVisible } from "./visible.ts";
 

@@ -1,7 +1,7 @@
 import type { JWTPayload, ProtectedHeaderParameters } from "jose";
 import type { Clock, WebClient } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { field, mapOf, struct, stringType, stringListType } from "../../model/filter/index.ts";
+import { field, mapOf, stringListType, stringType, struct } from "../../model/filter/index.ts";
 import { type MappedClaims, mapClaims, validateClaims } from "./jwt-claims.ts";
 import { decodeJwtSettings, SUPPORTED_ALGORITHMS } from "./jwt-settings.ts";
 import { type KeySet, KeySets } from "./key-sets.ts";

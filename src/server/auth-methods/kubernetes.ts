@@ -1,7 +1,7 @@
 import type { WebClient } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
-import { field, struct, stringType } from "../../model/filter/index.ts";
+import { field, stringType, struct } from "../../model/filter/index.ts";
 import { fetchJson } from "./fetch-json.ts";
 import { type AuthMethod, loginDeniedError } from "./method.ts";
 import { decodeCaCert, decodeSettings, decodeString } from "./settings.ts";

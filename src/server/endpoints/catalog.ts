@@ -1,6 +1,6 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { type RequestOf, type ResponseOf, translateCutoffs } from "../../model/index.ts";
-import { unwrapOutcome, propose, type ServerContext } from "../context.ts";
+import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { normalizeRegistration } from "./registration.ts";
 
@@ -30,7 +30,9 @@ export async function deregister(context: ServerContext, { node, serviceId, chec
   const target = { node, serviceId, checkId };
   const wholeNode = serviceId === "" && checkId === "";
   unwrapOutcome(
-    await (byOwner === true || wholeNode ? propose(context, "catalog.deregister", target) : propose(context, "catalog.remove", { ...target, at: clock.wall() })),
+    await (byOwner === true || wholeNode
+      ? propose(context, "catalog.deregister", target)
+      : propose(context, "catalog.remove", { ...target, at: clock.wall() })),
   );
   context.meters.catalogDeregister.observe(clock.now() - startedAt);
 }

@@ -1,7 +1,7 @@
 import { type ByteString, byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { KvEntry, KvWrite, RequestOf, TxnAnswer, TxnError, TxnOp } from "../../model/index.ts";
-import { unwrapOutcome, propose, type ServerContext } from "../context.ts";
+import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { normalizeTxn } from "./registration.ts";
 import { checkTxnReadSize } from "./txn-size.ts";
@@ -44,7 +44,9 @@ export async function applyTxn(context: ServerContext, { ops }: RequestOf<"Txn.A
   const { clock } = context.platform;
   const startedAt = clock.now();
   const removes = normalized.ops.some((op) => (op.kind === "service" || op.kind === "check") && (op.verb === "delete" || op.verb === "delete-cas"));
-  const response = await (removes ? propose(context, "txn.remove", { ops: normalized.ops, at: clock.wall() }) : propose(context, "txn", { ops: normalized.ops }));
+  const response = await (removes
+    ? propose(context, "txn.remove", { ops: normalized.ops, at: clock.wall() })
+    : propose(context, "txn", { ops: normalized.ops }));
   context.meters.txnApply.observe(clock.now() - startedAt);
   return response;
 }

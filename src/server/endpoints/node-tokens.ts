@@ -16,7 +16,8 @@ export async function attachNodeToken(context: ServerContext, admitted: Admitted
 
 export async function renewNodeToken(context: ServerContext, { nodeId, options }: RequestOf<"Swarm.RenewToken">): Promise<NodeAccess> {
   const node = getNode(context.state, nodeId);
-  if (node === undefined || !context.access.settings.enabled) throw new KvorumError("not-found", `Cannot issue an ACL token for node ${nodeId}: the node is unknown or ACLs are disabled`);
+  if (node === undefined || !context.access.settings.enabled)
+    throw new KvorumError("not-found", `Cannot issue an ACL token for node ${nodeId}: the node is unknown or ACLs are disabled`);
   // The agent deletes its current token after storing the new one. Any others were issued but never
   // received.
   const lost = context.state.acl.list("aclTokens").value.filter(({ swarmNode, secretId }) => swarmNode === nodeId && secretId !== options.token);

@@ -3,7 +3,7 @@ import { formatDurationMs } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
 import type { RaftConfigurationInfo, RequestOf, ServerStats } from "../../model/index.ts";
-import { unwrapOutcome, propose, type ServerContext } from "../context.ts";
+import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
 import { serverStats } from "./status.ts";
 
 /** Returns the Raft configuration. */

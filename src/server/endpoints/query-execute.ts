@@ -80,7 +80,9 @@ export class PreparedQueryExecutor {
     if (value.instances.length === 0 && this.#getFailoverDatacenters(query).length > 0) return undefined;
     const { datacenter } = settings;
     const byChance = query.service.near === "" && request.source.near === "";
-    const instances = byChance ? value.instances : orderQueryResults(value.instances, { state, random: platform.random, query, source: request.source, datacenter });
+    const instances = byChance
+      ? value.instances
+      : orderQueryResults(value.instances, { state, random: platform.random, query, source: request.source, datacenter });
     const found: QueryFound = { service: query.service.service, instances: applyLimit(instances, request.limit), ttl: query.dns.ttl, datacenter };
     return { execution: { found, failovers: 0, meta: { index, ...contact } }, byChance, watch: (changed) => watch.wait(changed) };
   }

@@ -2,9 +2,9 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { LinearPattern } from "../../lib/util/linear-pattern.ts";
 import type { PreparedQuery } from "../../model/index.ts";
 import { MAX_TEMPLATE_NAME_LENGTH } from "../limits.ts";
-import { evaluate, type TemplateVariables, formatTemplateValue } from "../templates/evaluate.ts";
-import { TemplateEvaluationError, type Expression, TemplateSyntaxError } from "../templates/expression.ts";
-import { type TemplateNames, parseTemplate } from "../templates/parse.ts";
+import { evaluate, formatTemplateValue, type TemplateVariables } from "../templates/evaluate.ts";
+import { type Expression, TemplateEvaluationError, TemplateSyntaxError } from "../templates/expression.ts";
+import { parseTemplate, type TemplateNames } from "../templates/parse.ts";
 
 type QueryDefinition = Omit<PreparedQuery, "createIndex" | "modifyIndex">;
 

@@ -1,6 +1,6 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { RequestOf } from "../../model/index.ts";
-import { unwrapOutcome, propose, type ServerContext } from "../context.ts";
+import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
 import { newUuid } from "../uuid.ts";
 import { checkQuery, checkQueryId } from "./query-rules.ts";
 import { checkTemplate } from "./query-template.ts";

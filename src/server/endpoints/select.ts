@@ -5,8 +5,8 @@ import {
   type FilterCache,
   FilterError,
   type FilterType,
-  nodeRow,
   nodeDetailsRow,
+  nodeRow,
   serviceNodeRow,
   serviceRow,
 } from "../../model/filter/index.ts";

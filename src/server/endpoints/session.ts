@@ -1,7 +1,7 @@
 import { DurationError, formatDurationMs, parseDuration } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { RequestOf, Session, SessionBehavior } from "../../model/index.ts";
-import { unwrapOutcome, propose, type ServerContext } from "../context.ts";
+import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
 import type { SessionTimers } from "../leader/session-ttl.ts";
 import { MAX_SESSION_TTL_MS } from "../limits.ts";
 import { newUuid } from "../uuid.ts";

@@ -5,8 +5,8 @@ import { readJournal } from "../journal.ts";
 import type { AclReplicator } from "../leader/acl-replication.ts";
 import type { Autopilot } from "../leader/autopilot.ts";
 import type { CoordinateBatch } from "../leader/coordinate-batch.ts";
-import type { LeaderTaskRunner } from "../leader/tasks.ts";
 import type { SessionTimers } from "../leader/session-ttl.ts";
+import type { LeaderTaskRunner } from "../leader/tasks.ts";
 import type { OrchestratorService } from "../orchestrator-service.ts";
 import { upgradeRequiredError } from "../state/index.ts";
 import { bootstrapAcl } from "./acl/bootstrap.ts";
@@ -18,7 +18,7 @@ import { deregister, register } from "./catalog.ts";
 import { updateCoordinate } from "./coordinate.ts";
 import { applyKv, applyTxn } from "./kv.ts";
 import { validateAdmission, validateNodeReport } from "./node-input.ts";
-import { renewNodeToken, attachNodeToken } from "./node-tokens.ts";
+import { attachNodeToken, renewNodeToken } from "./node-tokens.ts";
 import { addPeer, raftConfiguration, removePeer, setAutopilot, transferLeader } from "./operator.ts";
 import { fireEvent } from "./pools.ts";
 import { createQuery, deleteQuery, updateQuery } from "./query.ts";
@@ -73,9 +73,13 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Query.Update": ({ context }, request) => updateQuery(context, request),
   "Query.Delete": ({ context }, request) => deleteQuery(context, request),
   "Acl.Write": async ({ context, replicator }, request) =>
-    writesToPrimary(context, request) ? (replicator.primary?.call("Acl.Write", withoutDatacenter(request)) ?? writeAcl(context, request)) : writeAcl(context, request),
+    writesToPrimary(context, request)
+      ? (replicator.primary?.call("Acl.Write", withoutDatacenter(request)) ?? writeAcl(context, request))
+      : writeAcl(context, request),
   "Acl.Delete": async ({ context, replicator }, request) =>
-    deletesInPrimary(context, request) ? (replicator.primary?.call("Acl.Delete", withoutDatacenter(request)) ?? deleteAcl(context, request)) : deleteAcl(context, request),
+    deletesInPrimary(context, request)
+      ? (replicator.primary?.call("Acl.Delete", withoutDatacenter(request)) ?? deleteAcl(context, request))
+      : deleteAcl(context, request),
   "Acl.Replication": ({ replicator }) => replicator.status,
   "Acl.Bootstrap": async ({ context, replicator }, request) => replicator.primary?.call("Acl.Bootstrap", withoutDatacenter(request)) ?? bootstrapAcl(context),
   "Acl.Introduce": ({ context }, request) => authorizeAutoConfig(context, request),

@@ -1,6 +1,6 @@
 import type { Happening, JournalEvent, JournalPage, JournalRequest } from "../../model/index.ts";
 import { KeyRing } from "./key-ring.ts";
-import { MAX_BUFFER_EVENTS, MAX_BUFFER_BYTES } from "./limits.ts";
+import { MAX_BUFFER_BYTES, MAX_BUFFER_EVENTS } from "./limits.ts";
 import { Ring } from "./ring.ts";
 
 /**

@@ -68,7 +68,10 @@ async function createBuiltins(context: ServerContext): Promise<void> {
 async function deleteStaleTokens(context: ServerContext): Promise<void> {
   const now = context.platform.clock.wall();
   const expired = context.state.acl.list("aclTokens").value.filter(({ expiresAt }) => expiresAt !== undefined && expiresAt <= now);
-  const changes = [...expired.map(({ id, modifyIndex }) => ({ table: "aclTokens" as const, seen: modifyIndex, delete: id })), ...findOrphanedNodeTokens(context.state)];
+  const changes = [
+    ...expired.map(({ id, modifyIndex }) => ({ table: "aclTokens" as const, seen: modifyIndex, delete: id })),
+    ...findOrphanedNodeTokens(context.state),
+  ];
   if (changes.length > 0) await writeAcl(context, changes);
 }
 

@@ -6,8 +6,8 @@ import type { Scope } from "../../lib/util/scope.ts";
 import type { AclChange, AclReplication, AclRows, Backend } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { writeAcl } from "../endpoints/acl/write.ts";
-import { ACL_REPLICATION_DELAY_MS, ACL_REPLICATION_RETRY_MS } from "../limits.ts";
 import type { DatacenterRouter } from "../interfaces.ts";
+import { ACL_REPLICATION_DELAY_MS, ACL_REPLICATION_RETRY_MS } from "../limits.ts";
 
 type Replicated = "aclPolicies" | "aclRoles" | "aclTokens";
 const TABLES: readonly Replicated[] = ["aclPolicies", "aclRoles", "aclTokens"];
@@ -104,7 +104,9 @@ export class AclReplicator {
     const deletions = [...localRows.values()].filter(({ id }) => !ids.has(id)).map(({ id, modifyIndex }) => ({ table, seen: modifyIndex, delete: id }));
     const changed = wanted.flatMap((row) => {
       const before = localRows.get(row.id);
-      return before !== undefined && deepEqual(omitMetadata(before), omitMetadata(row)) ? [] : [{ table, seen: before?.modifyIndex ?? 0, put: omitMetadata(row) }];
+      return before !== undefined && deepEqual(omitMetadata(before), omitMetadata(row))
+        ? []
+        : [{ table, seen: before?.modifyIndex ?? 0, put: omitMetadata(row) }];
     });
     // Delete first, to free names and secrets for reuse. The cast is safe because every row belongs
     // to `table`.

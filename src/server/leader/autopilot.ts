@@ -4,10 +4,10 @@ import { messageOf } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { AutopilotConfig, OperatorHealth, ServerHealth, ServerStats } from "../../model/index.ts";
-import { unwrapOutcome, propose, type ServerContext } from "../context.ts";
+import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
 import { serverStats } from "../endpoints/status.ts";
-import { AUTOPILOT_INTERVAL_MS, GOSSIP_DEAD_SERVER_TIMEOUT_MS } from "../limits.ts";
 import type { Member } from "../interfaces.ts";
+import { AUTOPILOT_INTERVAL_MS, GOSSIP_DEAD_SERVER_TIMEOUT_MS } from "../limits.ts";
 import { formatTime } from "../time.ts";
 import { admitServer, findJoiningServers } from "./admission.ts";
 

@@ -1,4 +1,4 @@
-import { MASS_FAILURE_MIN_COUNT, MASS_FAILURE_FRACTION, MASS_FAILURE_WINDOW_MS } from "../limits.ts";
+import { MASS_FAILURE_FRACTION, MASS_FAILURE_MIN_COUNT, MASS_FAILURE_WINDOW_MS } from "../limits.ts";
 
 /**
  * Rate-limits marking members as failed in the catalog. When much of a pool becomes unreachable at

@@ -5,10 +5,10 @@ import { messageOf } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { isSameUuid } from "../../lib/util/uuid.ts";
 import type { CatalogNode, Check, Registration, ServiceInstance } from "../../model/index.ts";
-import { unwrapOutcome, propose, type ServerContext } from "../context.ts";
-import { MEMBER_CHECK_INTERVAL_MS, RECONCILE_BATCH_SIZE, MEMBER_RECONCILE_INTERVAL_MS, RECONCILE_PAUSE_FACTOR } from "../limits.ts";
-import { findNodeIdConflict } from "../node-id-conflict.ts";
+import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
 import type { Member } from "../interfaces.ts";
+import { MEMBER_CHECK_INTERVAL_MS, MEMBER_RECONCILE_INTERVAL_MS, RECONCILE_BATCH_SIZE, RECONCILE_PAUSE_FACTOR } from "../limits.ts";
+import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { MemberFailureLimiter } from "./failure-limiter.ts";
 import { sameMembers } from "./same-members.ts";
 
@@ -197,7 +197,9 @@ export class MemberReconciler {
     if (node === undefined) return;
     this.#context.logger.info("Member failed, marking health critical", { member: member.name });
     const critical = { ...serfCheck(node.node), status: "critical", output: "Agent not live or unreachable" } as const;
-    unwrapOutcome(await propose(this.#context, "catalog.register", { node: withoutIndexes(node), skipNodeUpdate: true, service: undefined, checks: [critical] }));
+    unwrapOutcome(
+      await propose(this.#context, "catalog.register", { node: withoutIndexes(node), skipNodeUpdate: true, service: undefined, checks: [critical] }),
+    );
   }
 
   async #deregister(name: string): Promise<void> {

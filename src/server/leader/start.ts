@@ -3,8 +3,8 @@ import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
 import { abortAbandonedRestore } from "../endpoints/snapshot.ts";
 import type { LeaderDeps } from "../endpoints/table.ts";
-import { createOrchestratorContext } from "../orchestrator.ts";
 import type { ServerOptions } from "../interfaces.ts";
+import { createOrchestratorContext } from "../orchestrator.ts";
 import type { StateEvent } from "../state/index.ts";
 import { startAclMaintenance } from "./access.ts";
 import { AclReplicator } from "./acl-replication.ts";
@@ -12,17 +12,21 @@ import { ServerAddressUpdater } from "./addresses.ts";
 import { Autopilot } from "./autopilot.ts";
 import { raiseClusterVersion, requireVersion } from "./cluster-version.ts";
 import { CoordinateBatch } from "./coordinate-batch.ts";
-import { LeaderTaskRunner } from "./tasks.ts";
 import { MemberReconciler } from "./reconcile-members.ts";
 import { reapRemovals } from "./removal-gc.ts";
 import { SessionTimers } from "./session-ttl.ts";
+import { LeaderTaskRunner } from "./tasks.ts";
 import { TombstoneGc } from "./tombstone-gc.ts";
 
 /**
  * Creates the leader's background tasks and subscribes them to state events. They run while this
  * server is the leader.
  */
-export function startLeaderTasks(context: ServerContext, { hub, rpc, members: pool, orchestrator: createOrchestrator, datacenters }: ServerOptions, scope: Scope): LeaderDeps {
+export function startLeaderTasks(
+  context: ServerContext,
+  { hub, rpc, members: pool, orchestrator: createOrchestrator, datacenters }: ServerOptions,
+  scope: Scope,
+): LeaderDeps {
   const orchestrator = createOrchestrator?.(createOrchestratorContext(context, pool));
   const replicator = new AclReplicator(context, datacenters);
   const timers = new SessionTimers(context, rpc.deadlines);

@@ -3,7 +3,7 @@ import { KvorumError, messageOf } from "../../lib/util/errors.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
 import type { Shape } from "../../lib/util/shape.ts";
 import { versionRaiseSchema } from "./cluster-version.ts";
-import { type CommandBodies, COMMANDS, type Command, type CommandType } from "./commands.ts";
+import { COMMANDS, type Command, type CommandBodies, type CommandType } from "./commands.ts";
 import { downgradeBody, hasVersionedFields, upgradeRequiredError } from "./downgrade.ts";
 import { LOG_VERSION } from "./log-version.ts";
 import { restoreStepSchema } from "./restore-step.ts";

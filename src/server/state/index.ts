@@ -1,6 +1,6 @@
 export { FIRST_RECORDED_VERSION } from "./cluster-version.ts";
 export { dependsOnVersion, encodeCommand, entryVersion } from "./command-codec.ts";
-export type { CommandBodies, Command, CommandType, CommandResults } from "./commands.ts";
+export type { Command, CommandBodies, CommandResults, CommandType } from "./commands.ts";
 export { upgradeRequiredError } from "./downgrade.ts";
 export type { StateEvent } from "./events.ts";
 export type { Indexed } from "./indexed.ts";

@@ -2,9 +2,9 @@ import { goQuote } from "../../lib/util/go-quote.ts";
 import { type CatalogNode, type TxnResult, uuidFault } from "../../model/index.ts";
 import { CommandRejectedError } from "./outcome.ts";
 import { type CatalogCheckInput, deleteCheck, ensureCheck, findCheck } from "./tables/checks.ts";
-import { deleteNode, ensureNode, findNode, findNodeById, type CatalogNodeInput } from "./tables/nodes.ts";
+import { type CatalogNodeInput, deleteNode, ensureNode, findNode, findNodeById } from "./tables/nodes.ts";
 import { applyRemove } from "./tables/register.ts";
-import { deleteService, ensureService, findService, type CatalogServiceInput } from "./tables/services.ts";
+import { type CatalogServiceInput, deleteService, ensureService, findService } from "./tables/services.ts";
 import type { WriteTx } from "./tx.ts";
 
 /** The node, service or check that a transaction operation targets. */

@@ -20,7 +20,12 @@ import type { WriteTx } from "./tx.ts";
 import { checkTarget, nodeTarget, serviceTarget, type TxnTarget } from "./txn-catalog.ts";
 
 export const TXN_COMMANDS = {
-  txn: defineCommand({ number: 7, since: 0, body: record<{ readonly ops: readonly TxnOp[] }>({ ops: list(opShape) }), apply: (tx, { ops }) => runTxn(tx, ops) }),
+  txn: defineCommand({
+    number: 7,
+    since: 0,
+    body: record<{ readonly ops: readonly TxnOp[] }>({ ops: list(opShape) }),
+    apply: (tx, { ops }) => runTxn(tx, ops),
+  }),
   /**
    * A transaction that deletes services or checks and records their removal, like `catalog.remove`.
    */

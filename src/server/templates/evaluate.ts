@@ -1,6 +1,6 @@
 import { unreachable } from "../../lib/util/assert.ts";
 import { MAX_QUERY_FIELD_LENGTH } from "../limits.ts";
-import { TemplateEvaluationError, type Expression, type Operator, type TemplatePosition, type Term, type Value } from "./expression.ts";
+import { type Expression, type Operator, TemplateEvaluationError, type TemplatePosition, type Term, type Value } from "./expression.ts";
 import { formatFloat, parseFloat64, parseInt64 } from "./go-numbers.ts";
 
 /** The variables and functions available to a template. */
@@ -41,7 +41,11 @@ export function formatTemplateValue(value: Value): string {
  * Applies an operator. The first numeric operand determines the result type, and the other is
  * converted to it. Two strings are treated as integers.
  */
-function applyOperator(left: Value, { operator, operand }: Term, { meaning: scope, at }: { readonly meaning: TemplateVariables; readonly at: TemplatePosition }): Value {
+function applyOperator(
+  left: Value,
+  { operator, operand }: Term,
+  { meaning: scope, at }: { readonly meaning: TemplateVariables; readonly at: TemplatePosition },
+): Value {
   const right = evaluate(operand, scope);
   const kind = [left, right].find((value) => typeof value !== "string") ?? 0n;
   if (typeof kind === "bigint") return BigInt.asIntN(64, applyIntOperator(toInt(left), operator, toInt(right)));

@@ -1,6 +1,6 @@
 import { numberOfDigits } from "../../lib/util/digits.ts";
 import { MAX_TEMPLATE_DEPTH } from "../limits.ts";
-import { TemplateEvaluationError, type Expression, TemplateSyntaxError, type Operator, type TemplatePosition, type Term } from "./expression.ts";
+import { type Expression, type Operator, TemplateEvaluationError, type TemplatePosition, TemplateSyntaxError, type Term } from "./expression.ts";
 
 /** Names that a template may use. */
 export interface TemplateNames {

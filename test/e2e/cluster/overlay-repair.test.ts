@@ -3,7 +3,7 @@ import { request } from "node:http";
 import { text } from "node:stream/consumers";
 import { after, describe, it } from "node:test";
 import type { Overlay } from "../../../src/agent/network/overlay/index.ts";
-import { overlayHere } from "../../../src/daemon/lifecycle/overlay-here.ts";
+import { openLocalOverlay } from "../../../src/daemon/lifecycle/local-overlay.ts";
 import { realPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { NodeNetworks, TrafficService } from "../../../src/model/index.ts";
@@ -89,7 +89,7 @@ inNamespace("overlay networks repair themselves", { file: import.meta.url, tools
       const real = realPlatform(scope, { log: { level: "warn", write: (line) => log.push(line) } });
       const platform = { ...real, clock: withShortInterval(real.clock) };
       const environment = { env: {}, workingFolder: "/", userId: 0, processId: process.pid };
-      return (await overlayHere(scope, { platform, environment, dataDir: "/run/data", engine: "unix:///run/none.sock" })).overlay;
+      return (await openLocalOverlay(scope, { platform, environment, dataDir: "/run/data", engine: "unix:///run/none.sock" })).overlay;
     }
 
     async function joinCluster(overlay: Overlay | undefined): Promise<void> {

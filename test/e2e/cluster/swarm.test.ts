@@ -122,7 +122,7 @@ describe("a swarm of three agents", { timeout: 400_000 }, () => {
 
   it("gives each node a certificate of another authority, and loses no write meanwhile", async () => {
     const rotates = async (): Promise<boolean> => ((await read("/v1/engine/swarm")) as { readonly RootRotationInProgress: boolean }).RootRotationInProgress;
-    const renewals = (): readonly number[] => agents.map((agent) => agent.log().split("authority was rotated").length - 1);
+    const renewals = (): readonly number[] => agents.map((agent) => agent.log().split("after a CA rotation").length - 1);
     const before = await good(1, "swarm", "ca");
     let isOver = false;
     const writing = (async () => {

@@ -8,7 +8,7 @@ import { Network } from "../../support/network.ts";
 import { removeFolder, scratchFolder } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { TestNode } from "../../unit/agent/tasks/node.ts";
-import { NODE, FakeServers, task } from "../../unit/agent/tasks/servers.ts";
+import { FakeServers, NODE, task } from "../../unit/agent/tasks/servers.ts";
 import { busyboxArchive, Daemon, missingForEngine } from "./daemon.ts";
 import { Registry } from "./registry.ts";
 

@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { it } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
 
-it("storage refuses when the disk is full, and holds every acknowledged entry", (test) => {
+it("storage rejects writes on a full disk and keeps every acknowledged entry", (test) => {
   const isPossible = spawnSync("unshare", ["-m", "true"]).status === 0;
   if (!isPossible) {
-    cannotRun(test, "root on Linux (unshare -m), for a full disk: it takes a small file system of its own");
+    cannotRun(test, "root on Linux (unshare -m), to mount a small file system");
     return;
   }
   const mount = mkdtempSync(join(tmpdir(), "kvorum-full-"));

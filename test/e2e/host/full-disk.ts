@@ -1,4 +1,7 @@
-/** Run as a process of its own on a small file system: fills it with log entries, frees some room, and proves that nothing acknowledged is gone. */
+/**
+ * A child process that fills a small file system with log entries, frees some space, and verifies
+ * that no acknowledged entry was lost.
+ */
 import assert from "node:assert/strict";
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -36,7 +39,8 @@ await assert.rejects(sink.write(Buffer.alloc(8 * 1024 * 1024)), { code: "disk", 
 await sink.abort();
 await storage[Symbol.asyncDispose]();
 
-// As much again as the data takes: LevelDB writes its tables anew before it lets go of the old ones.
+// Free as much space as the data takes, because LevelDB writes new tables before deleting the old
+// ones.
 await rm(ballast);
 const again = await openLevel({ platform, folder });
 const stored = await again.log.load();

@@ -48,6 +48,6 @@ describe("tls (Consul docs, commands: tls)", () => {
     assert.equal(openssl("verify", "-CAfile", "own.pem", "dc1-cli-consul-0.pem"), 0);
 
     const wrong = run("cert", "create", "-cli", "-ca=own.pem");
-    assert.deepEqual([wrong.status, wrong.stderr], [1, "Error creating the certificate: The key is not that of the CA's certificate\n"]);
+    assert.deepEqual([wrong.status, wrong.stderr], [1, "Error creating the certificate: The private key does not match the CA certificate\n"]);
   });
 });

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
-import { admitServer, findJoiningServers } from "../../../src/server/leader/admission.ts";
 import type { Member } from "../../../src/server/interfaces.ts";
+import { admitServer, findJoiningServers } from "../../../src/server/leader/admission.ts";
 
 const createMember = (name: string): Member => ({
   ...{ id: asNodeId(`id of ${name}`), name, status: "alive", address: "10.0.0.2:8300", server: true, voter: true },

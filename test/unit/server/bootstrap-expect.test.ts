@@ -58,9 +58,7 @@ describe("bootstrap_expect over gossip", () => {
       ["s2", "2 instead of 3"],
       ["s3", "3 instead of 2"],
     ] as const)
-      await until(`${name} logs the conflict`, () =>
-        cluster.warnings.some((line) => line.startsWith(name) && line.includes(`expect value (${values})`)),
-      );
+      await until(`${name} logs the conflict`, () => cluster.warnings.some((line) => line.startsWith(name) && line.includes(`expect value (${values})`)));
     assert.deepEqual(
       cluster.nodes.map((node) => node.raft.status().lastLogIndex),
       [0, 0, 0],

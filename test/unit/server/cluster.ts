@@ -219,7 +219,12 @@ export class TestCluster implements AsyncDisposable {
     const platform = realPlatform(this.#scope, { log: { level: debug ? "debug" : "warn", write } });
     const config = createServerConfig(number, changes);
     const { signals: _signals, ...world } = platform;
-    const node = await startNode({ config, platform: world, orchestrator: this.#orchestrator, openStorage: config.dataDir === "" ? openMemoryStorage : openDisk });
+    const node = await startNode({
+      config,
+      platform: world,
+      orchestrator: this.#orchestrator,
+      openStorage: config.dataDir === "" ? openMemoryStorage : openDisk,
+    });
     this.nodes.push(node);
     this.#scope.use(node);
     return node;

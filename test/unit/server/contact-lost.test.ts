@@ -16,7 +16,8 @@ function createFakeRaft() {
     notify = listener;
     return { [Symbol.dispose]: () => undefined };
   };
-  const leader = (id: string): void => notify({ role: "follower", term: 1, leader: id === "" ? undefined : { id: asNodeId(id), address: "" } } as LeadershipView);
+  const leader = (id: string): void =>
+    notify({ role: "follower", term: 1, leader: id === "" ? undefined : { id: asNodeId(id), address: "" } } as LeadershipView);
   return { onLeadership, leader };
 }
 

@@ -39,13 +39,17 @@ describe("network coordinates", () => {
 
   const update = async (name: string, coord: Coordinate) =>
     node.backend.call("Coordinate.Update", { update: { node: name, segment: "", coord }, options: WRITE });
-  const listCoordinates = async () => (await node.backend.call("Coordinate.ListNodes", { options: READ })).value.filter(({ node: name }) => Object.hasOwn(positions, name));
+  const listCoordinates = async () =>
+    (await node.backend.call("Coordinate.ListNodes", { options: READ })).value.filter(({ node: name }) => Object.hasOwn(positions, name));
 
   it("writes updates in batches and ignores unknown nodes", async () => {
     await update("nobody", at(1));
     await update("a", at(7));
     await update("a", at(0));
-    await until("the latest update is stored", async () => (await node.backend.call("Coordinate.Node", { node: "a", options: READ })).value[0]?.coord.vec[0] === 0);
+    await until(
+      "the latest update is stored",
+      async () => (await node.backend.call("Coordinate.Node", { node: "a", options: READ })).value[0]?.coord.vec[0] === 0,
+    );
     assert.deepEqual(
       (await listCoordinates()).map(({ node: name, coord }) => [name, coord.vec[0]]),
       Object.entries(positions),

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import type { ServerContext } from "../../../src/server/context.ts";
-import { LeaderTaskRunner, type LeaderTask } from "../../../src/server/leader/tasks.ts";
+import { type LeaderTask, LeaderTaskRunner } from "../../../src/server/leader/tasks.ts";
 import { VERSION_NEGOTIATION_MS } from "../../../src/server/limits.ts";
 import { HandClock } from "../../support/hand-clock.ts";
 

@@ -60,7 +60,12 @@ function createCall(reads: boolean, responses: Readonly<Record<string, () => Pro
   return {
     asked,
     cancel,
-    call: { here: () => send("here"), there: (leader: { readonly id: string }, onCancel: (run: () => void) => void) => send(leader.id, onCancel), reads, cancel },
+    call: {
+      here: () => send("here"),
+      there: (leader: { readonly id: string }, onCancel: (run: () => void) => void) => send(leader.id, onCancel),
+      reads,
+      cancel,
+    },
   };
 }
 

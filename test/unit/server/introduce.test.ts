@@ -47,6 +47,8 @@ describe("auto_config authorization", () => {
 
   it("rejects the request when auto_config is disabled", async () => {
     const without = { ...context, settings: { ...context.settings, introductions: undefined } };
-    await assert.rejects(authorizeAutoConfig(without, { node: "a", bearerToken: "", options: WRITE }), { message: "Permission denied: Auto Config is disabled" });
+    await assert.rejects(authorizeAutoConfig(without, { node: "a", bearerToken: "", options: WRITE }), {
+      message: "Permission denied: Auto Config is disabled",
+    });
   });
 });

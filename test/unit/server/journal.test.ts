@@ -16,7 +16,10 @@ const keyWriteEvent = (key: string): Happening => ({
 });
 
 describe("journal ACL filtering", () => {
-  const authorizer = createAuthorizer([parseRules('key_prefix "a/" { policy = "read" } node "n1" { policy = "read" } service "web" { policy = "read" }')], "deny");
+  const authorizer = createAuthorizer(
+    [parseRules('key_prefix "a/" { policy = "read" } node "n1" { policy = "read" } service "web" { policy = "read" }')],
+    "deny",
+  );
   const events: readonly (readonly [Happening, boolean])[] = [
     [keyWriteEvent("a/b"), true],
     [keyWriteEvent("b"), false],

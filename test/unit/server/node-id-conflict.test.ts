@@ -4,7 +4,7 @@ import type { ServerContext } from "../../../src/server/context.ts";
 import { findNodeIdConflict } from "../../../src/server/node-id-conflict.ts";
 import { until } from "../../support/until.ts";
 import { createServerConfig, READ, TestCluster, WRITE } from "./cluster.ts";
-import { StoreHarness, node } from "./state/harness.ts";
+import { node, StoreHarness } from "./state/harness.ts";
 
 const ID = "abcdef00-0000-4000-8000-000000000001";
 

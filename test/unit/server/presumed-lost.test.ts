@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
-import { PRESUMED_LOST_ACCUSERS, PRESUMED_LOST_MS } from "../../../src/server/limits.ts";
 import type { Member, MemberSource } from "../../../src/server/interfaces.ts";
+import { PRESUMED_LOST_ACCUSERS, PRESUMED_LOST_MS } from "../../../src/server/limits.ts";
 import { LostMemberDetector } from "../../../src/server/presumed-lost.ts";
 import { HandClock } from "../../support/hand-clock.ts";
 

@@ -51,7 +51,10 @@ describe("prepared query templates", () => {
 
   for (const [template, filled] of RENDER_CASES) {
     it(`renders like Consul: ${template}`, () => {
-      const rendered = renderQueryTemplate(query({ name: "u-", template: { type: TYPE, regexp: "^u-(.*)$", removeEmptyTags: false } }, { service: template }), "u-abc");
+      const rendered = renderQueryTemplate(
+        query({ name: "u-", template: { type: TYPE, regexp: "^u-(.*)$", removeEmptyTags: false } }, { service: template }),
+        "u-abc",
+      );
 
       assert.equal(rendered.service.service, filled);
     });
@@ -73,7 +76,8 @@ describe("prepared query templates", () => {
       };
 
       if (good) assert.equal(rendered(), expected);
-      else assert.throws(rendered, ({ message }: Error) => message.replace(` '${template}' in Service.Service`, "") === `failed compiling template: ${expected}`);
+      else
+        assert.throws(rendered, ({ message }: Error) => message.replace(` '${template}' in Service.Service`, "") === `failed compiling template: ${expected}`);
     });
   }
 
@@ -133,10 +137,16 @@ describe("prepared query templates", () => {
   }
 
   it("strips the prefix case-sensitively and returns an empty tag list with removeEmptyTags, like Consul 1.8.7", () => {
-    const rendered = renderQueryTemplate(query({ name: "Geo-", template: { type: TYPE, regexp: "", removeEmptyTags: true } }, { service: "${name.suffix}" }), "geo-x");
+    const rendered = renderQueryTemplate(
+      query({ name: "Geo-", template: { type: TYPE, regexp: "", removeEmptyTags: true } }, { service: "${name.suffix}" }),
+      "geo-x",
+    );
 
     assert.deepEqual([rendered.service.service, rendered.service.tags], ["geo-x", []]);
-    assert.equal(renderQueryTemplate(query({ name: "Geo-", template: { type: TYPE, regexp: "", removeEmptyTags: false } }, {}), "geo-x").service.tags, undefined);
+    assert.equal(
+      renderQueryTemplate(query({ name: "Geo-", template: { type: TYPE, regexp: "", removeEmptyTags: false } }, {}), "geo-x").service.tags,
+      undefined,
+    );
   });
 
   it("rejects an invalid regular expression with Go's message", () => {

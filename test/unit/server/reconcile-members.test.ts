@@ -4,11 +4,11 @@ import { asNodeId } from "../../../src/lib/util/ids.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 
 import type { ServerContext } from "../../../src/server/context.ts";
-import { MemberReconciler } from "../../../src/server/leader/reconcile-members.ts";
 import type { Member } from "../../../src/server/interfaces.ts";
+import { MemberReconciler } from "../../../src/server/leader/reconcile-members.ts";
 import { HandClock } from "../../support/hand-clock.ts";
 import { until } from "../../support/until.ts";
-import { StoreHarness, node } from "./state/harness.ts";
+import { node, StoreHarness } from "./state/harness.ts";
 
 const OLD = asNodeId("aaaaaaaa-0000-0000-0000-000000000001");
 const NEW = asNodeId("bbbbbbbb-0000-0000-0000-000000000002");

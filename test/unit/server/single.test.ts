@@ -15,7 +15,12 @@ describe("a single server", () => {
   before(async () => {
     cluster = await TestCluster.start(1);
     node = cluster.leader;
-    await until("the server is in the catalog", async () => (await node.backend.call("Health.Node", { node: "s1", options: READ })).value.length > 0, 60_000, 5);
+    await until(
+      "the server is in the catalog",
+      async () => (await node.backend.call("Health.Node", { node: "s1", options: READ })).value.length > 0,
+      60_000,
+      5,
+    );
   });
   after(() => cluster[Symbol.asyncDispose]());
 

@@ -1,27 +1,30 @@
 import type { LocalCheck, ReadOptions } from "../../../model/index.ts";
 import { ALIAS_RETRY_MS } from "../limits.ts";
-import type { CheckDependencies, CheckJob, CheckRunner, Finding } from "./types.ts";
+import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";
 
-/** Follows the checks of another service or node: as bad as the worst of them. Consul docs, checks: alias. */
-export function aliasCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
+/**
+ * Starts an alias check, which mirrors the worst status among the checks of another service or
+ * node.
+ */
+export function startAliasCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
   const { aliasNode } = job.definition;
-  return aliasNode === "" || aliasNode === dependencies.nodeName ? followLocal(job, dependencies) : followRemote(job, dependencies);
+  return aliasNode === "" || aliasNode === dependencies.nodeName ? watchLocal(job, dependencies) : watchRemote(job, dependencies);
 }
 
-/** A service of this agent, or with none named the node itself. */
-function followLocal(job: CheckJob, { local, clock }: CheckDependencies): CheckRunner {
+/** Watches a local service, or the local node if no service is specified. */
+function watchLocal(job: CheckJob, { local, clock }: CheckDependencies): CheckRunner {
   const { aliasService, aliasNode } = job.definition;
-  const look = (): void => {
-    const meant = [...local.checksOf(""), ...(aliasService === "" ? [] : local.checksOf(aliasService))];
-    const checks = meant.filter(({ checkId }) => checkId !== job.id);
-    job.report(aliasService !== "" && local.service(aliasService) === undefined ? notFound(aliasService, aliasNode) : worstOf(checks));
+  const evaluate = (): void => {
+    const candidates = [...local.getChecksByService(""), ...(aliasService === "" ? [] : local.getChecksByService(aliasService))];
+    const checks = candidates.filter(({ checkId }) => checkId !== job.id);
+    job.report(aliasService !== "" && local.service(aliasService) === undefined ? notFound(aliasService, aliasNode) : getWorstResult(checks));
   };
-  // Changes wake it while they are being made: it looks when that is over.
+  // Listeners fire in the middle of an update, so evaluate after it has finished.
   let due: Disposable | undefined;
   const soon = (): void => {
     due ??= clock.after(0, () => {
       due = undefined;
-      look();
+      evaluate();
     });
   };
   const watching = [local.onChecks("", soon)];
@@ -35,32 +38,32 @@ function followLocal(job: CheckJob, { local, clock }: CheckDependencies): CheckR
   };
 }
 
-function notFound(service: string, node: string): Finding {
+function notFound(service: string, node: string): CheckResult {
   return { status: "critical", output: `Service ${service} could not be found on node ${node}` };
 }
 
-/** By blocking queries on that node's checks. */
-function followRemote(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
+/** Watches another node's checks with blocking queries. */
+function watchRemote(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
   const { aliasNode, aliasService, token } = job.definition;
   let stopped = false;
   let cancel: (() => void) | undefined;
   let timer: Disposable | undefined;
-  const has = async (options: ReadOptions): Promise<boolean> => {
+  const serviceExists = async (options: ReadOptions): Promise<boolean> => {
     const { value } = await dependencies.backend.call("Catalog.NodeServices", { node: aliasNode, options: { ...options, minIndex: 0 } });
     return value?.services.some(({ id }) => id === aliasService) ?? false;
   };
-  const ask = async (minIndex: number): Promise<number> => {
+  const query = async (minIndex: number): Promise<number> => {
     const options: ReadOptions = { datacenter: "", token, consistency: "stale", maxStaleMs: undefined, minIndex, maxWaitMs: 60_000, filter: "" };
     const { value, meta } = await dependencies.backend.call("Health.Node", { node: aliasNode, options }, (stop) => {
       cancel = stop;
     });
-    const there = aliasService === "" || (await has(options));
-    if (!stopped) job.report(there ? worstOf(value.filter((check) => isMeant(check, aliasService))) : notFound(aliasService, aliasNode));
+    const exists = aliasService === "" || (await serviceExists(options));
+    if (!stopped) job.report(exists ? getWorstResult(value.filter((check) => appliesToAlias(check, aliasService))) : notFound(aliasService, aliasNode));
     return meta.index < minIndex ? 0 : meta.index;
   };
   const loop = (minIndex: number): void => {
     if (stopped) return;
-    ask(minIndex).then(
+    query(minIndex).then(
       (index) => {
         if (!stopped) timer = dependencies.clock.after(0, () => loop(index));
       },
@@ -79,13 +82,13 @@ function followRemote(job: CheckJob, dependencies: CheckDependencies): CheckRunn
   };
 }
 
-/** Checks of the node count for each of its services. */
-function isMeant(check: Pick<LocalCheck, "serviceId">, aliasService: string): boolean {
+/** Reports whether a check applies to the aliased service. Node checks apply to every service. */
+function appliesToAlias(check: Pick<LocalCheck, "serviceId">, aliasService: string): boolean {
   return check.serviceId === "" || check.serviceId === aliasService;
 }
 
-/** The worst of them, with the words of the first that is so. */
-export function worstOf(checks: readonly Pick<LocalCheck, "name" | "status" | "output">[]): Finding {
+/** Returns the worst status, with the output of the first check that has it. */
+export function getWorstResult(checks: readonly Pick<LocalCheck, "name" | "status" | "output">[]): CheckResult {
   if (checks.length === 0) return { status: "passing", output: "No checks found." };
   const worst = checks.find(({ status }) => status === "critical") ?? checks.find(({ status }) => status === "warning");
   if (worst === undefined) return { status: "passing", output: "All checks passing." };

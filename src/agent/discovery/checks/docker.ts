@@ -4,19 +4,22 @@ import { formatDurationMs } from "../../../lib/util/duration.ts";
 import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
-import { DOCKER_STREAM_MAX_BYTES, PROGRAM_CHECK_TIMEOUT_MS } from "../limits.ts";
-import { programOutput } from "./output.ts";
-import { repeat } from "./schedule.ts";
-import { statusOf } from "./script.ts";
-import type { CheckDependencies, CheckJob, CheckRunner, Finding } from "./types.ts";
+import { DOCKER_STREAM_MAX_BYTES, SCRIPT_CHECK_TIMEOUT_MS } from "../limits.ts";
+import { formatCommandOutput } from "./output.ts";
+import { schedulePeriodicCheck } from "./schedule.ts";
+import { exitCodeToStatus } from "./script.ts";
+import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";
 
-/** Runs a program within a container, by the Docker Engine API. Consul docs, checks: Docker. */
-export function dockerCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
+/** Starts a Docker check, which runs a command in a container through the Docker Engine API. */
+export function startDockerCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
   const last: LastExec = { id: undefined };
-  return repeat(job, dependencies, { slots: dependencies.programSlots, run: (signal) => run(job, dependencies, { last, signal }) });
+  return schedulePeriodicCheck(job, dependencies, { slots: dependencies.programSlots, run: (signal) => run(job, dependencies, { last, signal }) });
 }
 
-/** The program of an earlier run whose end nobody has seen: hanging up does not end a program in a container, and the Engine has no call that does. */
+/**
+ * The exec of an earlier run that may still be running. Disconnecting does not stop an exec, and
+ * the Docker API has no call to kill one.
+ */
 interface LastExec {
   id: string | undefined;
 }
@@ -25,28 +28,28 @@ async function run(
   { definition, outputMaxBytes }: CheckJob,
   { web, dockerHost }: CheckDependencies,
   { last, signal }: { readonly last: LastExec; readonly signal: AbortSignal },
-): Promise<Finding> {
-  if (web === undefined) throw new KvorumError("unavailable", "This agent cannot ask the Docker Engine");
+): Promise<CheckResult> {
+  if (web === undefined) throw new KvorumError("unavailable", "Docker checks are not supported on this agent");
   const container = definition.dockerContainerId;
   const shell = definition.shell === "" ? [] : [definition.shell, "-c"];
-  const timeoutMs = definition.timeoutMs > 0 ? definition.timeoutMs : PROGRAM_CHECK_TIMEOUT_MS;
+  const timeoutMs = definition.timeoutMs > 0 ? definition.timeoutMs : SCRIPT_CHECK_TIMEOUT_MS;
   const engine = new ExecClient(web, parseDockerHost(dockerHost), { timeoutMs, signal });
-  if (last.id !== undefined && (await engine.runs(last.id))) {
+  if (last.id !== undefined && (await engine.isRunning(last.id))) {
     return { status: "critical", output: `Timed out (${formatDurationMs(timeoutMs)}) running check: its program still runs in container ${container}` };
   }
   last.id = undefined;
   const command = shell.length === 0 ? definition.args : [...shell, definition.args.join(" ")];
   const create = { AttachStdin: false, AttachStdout: true, AttachStderr: true, Cmd: command, Tty: false };
-  const made = await engine.json(`create exec failed for container ${container}`, "POST", `/containers/${encodeURIComponent(container)}/exec`, create);
-  const id = made["Id"];
+  const created = await engine.json(`create exec failed for container ${container}`, "POST", `/containers/${encodeURIComponent(container)}/exec`, create);
+  const id = created["Id"];
   if (typeof id !== "string") throw new KvorumError("unavailable", `create exec failed for container ${container}: no id came back`);
   last.id = id;
   const what = `exec failed for container ${container}`;
-  const stream = await engine.ask(`start ${what}`, "POST", `/exec/${id}/start`, { Detach: false, Tty: false });
+  const stream = await engine.request(`start ${what}`, "POST", `/exec/${id}/start`, { Detach: false, Tty: false });
   const { ExitCode: exitCode, Running: running } = await engine.json(`inspect ${what}`, "GET", `/exec/${id}/json`);
   if (running !== true) last.id = undefined;
-  const output = programOutput(tail(stripFrameHeaders(stream.kept), outputMaxBytes));
-  return { status: statusOf(typeof exitCode === "number" ? exitCode : undefined), output };
+  const output = formatCommandOutput(tail(stripFrameHeaders(stream.kept), outputMaxBytes));
+  return { status: exitCodeToStatus(typeof exitCode === "number" ? exitCode : undefined), output };
 }
 
 /**
@@ -55,20 +58,20 @@ async function run(
  */
 class ExecClient {
   readonly #web: WebClient;
-  readonly #at: EngineAddress;
+  readonly #address: EngineAddress;
   readonly #limits: Pick<WebRequest, "timeoutMs"> & { readonly signal: AbortSignal };
 
   constructor(web: WebClient, at: EngineAddress, limits: Pick<WebRequest, "timeoutMs"> & { readonly signal: AbortSignal }) {
     this.#web = web;
-    this.#at = at;
+    this.#address = at;
     this.#limits = limits;
   }
 
-  async ask(what: string, method: string, path: string, body?: JsonObject): Promise<KeptOutput> {
+  async request(what: string, method: string, path: string, body?: JsonObject): Promise<KeptOutput> {
     try {
-      const answer = await this.#send(method, path, body);
-      if (answer.status >= 200 && answer.status < 300) return answer.body;
-      throw new KvorumError("unavailable", `status code ${answer.status} ${answer.body.kept.toString("utf8").trim()}`);
+      const response = await this.#send(method, path, body);
+      if (response.status >= 200 && response.status < 300) return response.body;
+      throw new KvorumError("unavailable", `status code ${response.status} ${response.body.kept.toString("utf8").trim()}`);
     } catch (error) {
       throw new KvorumError("unavailable", `${what}: ${messageOf(error)}`, { cause: error });
     }
@@ -78,7 +81,7 @@ class ExecClient {
     const sent = body === undefined ? undefined : Buffer.from(writeJson(body));
     return this.#web.ask({
       method,
-      url: `${this.#at.url}${path}`,
+      url: `${this.#address.url}${path}`,
       headers:
         sent === undefined
           ? []
@@ -87,14 +90,16 @@ class ExecClient {
               ["Content-Length", String(sent.length)],
             ],
       ...(sent === undefined ? {} : { body: sent }),
-      ...(this.#at.socketPath === undefined ? {} : { socketPath: this.#at.socketPath }),
+      ...(this.#address.socketPath === undefined ? {} : { socketPath: this.#address.socketPath }),
       ...this.#limits,
       keepBytes: DOCKER_STREAM_MAX_BYTES,
     });
   }
 
-  /** Whether a program runs still. One that the Engine does not know any more has gone with its container. */
-  async runs(id: string): Promise<boolean> {
+  /**
+   * Reports whether an exec is still running. An unknown exec was removed along with its container.
+   */
+  async isRunning(id: string): Promise<boolean> {
     const { status, body } = await this.#send("GET", `/exec/${id}/json`);
     if (status === 404) return false;
     const state = status === 200 ? parseJson(body.kept.toString("utf8")) : undefined;
@@ -103,7 +108,7 @@ class ExecClient {
   }
 
   async json(what: string, method: string, path: string, body?: JsonObject): Promise<JsonObject> {
-    const { kept } = await this.ask(what, method, path, body);
+    const { kept } = await this.request(what, method, path, body);
     const value = parseJson(kept.toString("utf8"));
     return isJsonObject(value) ? value : {};
   }

@@ -1,24 +1,24 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { NETWORK_CHECK_TIMEOUT_MS } from "../limits.ts";
-import { repeat } from "./schedule.ts";
-import type { CheckDependencies, CheckJob, CheckRunner, Finding } from "./types.ts";
+import { schedulePeriodicCheck } from "./schedule.ts";
+import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";
 
 const METHOD = "/grpc.health.v1.Health/Check";
 const SERVING = 1;
 const INTERNAL = 13;
-/** Names of gRPC's codes, by number. gRPC docs, status codes. */
+/** The gRPC status code names, indexed by code. */
 const CODES =
   "OK Canceled Unknown InvalidArgument DeadlineExceeded NotFound AlreadyExists PermissionDenied ResourceExhausted FailedPrecondition Aborted OutOfRange Unimplemented Internal Unavailable DataLoss Unauthenticated".split(
     " ",
   );
 
-/** Asks a gRPC server for its health. Consul docs, checks: gRPC; the protocol is gRPC's health checking protocol, version 1. */
-export function grpcCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
-  return repeat(job, dependencies, { slots: dependencies.networkSlots, run: (signal) => ask(job, dependencies, signal) });
+/** Starts a gRPC check, which uses version 1 of the gRPC health checking protocol. */
+export function startGrpcCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
+  return schedulePeriodicCheck(job, dependencies, { slots: dependencies.networkSlots, run: (signal) => probe(job, dependencies, signal) });
 }
 
-async function ask({ definition }: CheckJob, { grpc, identity }: CheckDependencies, signal: AbortSignal): Promise<Finding> {
-  if (grpc === undefined) throw new KvorumError("unavailable", "This agent cannot ask by gRPC");
+async function probe({ definition }: CheckJob, { grpc, identity }: CheckDependencies, signal: AbortSignal): Promise<CheckResult> {
+  if (grpc === undefined) throw new KvorumError("unavailable", "gRPC checks are not supported on this agent");
   const [target = "", ...service] = definition.grpc.split("/");
   const { code, message, reply } = await grpc.call({
     target,
@@ -30,23 +30,23 @@ async function ask({ definition }: CheckJob, { grpc, identity }: CheckDependenci
     timeoutMs: definition.timeoutMs > 0 ? definition.timeoutMs : NETWORK_CHECK_TIMEOUT_MS,
     signal,
   });
-  if (code !== 0) return critical(faultOf(code, message));
+  if (code !== 0) return critical(formatRpcError(code, message));
   if (reply === undefined) return critical("EOF");
   const state = decodeStatus(reply);
-  if (typeof state === "string") return critical(faultOf(INTERNAL, `grpc: failed to unmarshal the received message ${state}`));
+  if (typeof state === "string") return critical(formatRpcError(INTERNAL, `grpc: failed to unmarshal the received message ${state}`));
   if (state === SERVING) return { status: "passing", output: `gRPC check ${definition.grpc}: success` };
   return critical("gRPC application didn't report service healthy");
 }
 
-function critical(output: string): Finding {
+function critical(output: string): CheckResult {
   return { status: "critical", output };
 }
 
-function faultOf(code: number, message: string): string {
+function formatRpcError(code: number, message: string): string {
   return `rpc error: code = ${CODES[code] ?? `Code(${code})`} desc = ${message}`;
 }
 
-/** `HealthCheckRequest`: field 1, a string. */
+/** Encodes a `HealthCheckRequest`, whose field 1 is the service name. */
 export function encodeRequest(service: string): Uint8Array {
   const name = Buffer.from(service);
   if (name.length === 0) return new Uint8Array();
@@ -61,7 +61,10 @@ export function encodeRequest(service: string): Uint8Array {
   return Buffer.concat([Buffer.from([0x0a, ...length]), name]);
 }
 
-/** `HealthCheckResponse`: field 1, an enumeration, 0 when it is not there; other fields are passed over. A text: what is wrong with it. */
+/**
+ * Decodes the status enum in field 1 of a `HealthCheckResponse`, which defaults to 0. Skips other
+ * fields. Returns an error message if the input is malformed.
+ */
 export function decodeStatus(reply: Uint8Array): number | string {
   let state = 0;
   let at = 0;
@@ -72,7 +75,7 @@ export function decodeStatus(reply: Uint8Array): number | string {
       value += (byte & 0x7f) * factor;
       if (byte < 0x80) return value;
     }
-    return Number.NaN; // it ended in the middle
+    return Number.NaN; // truncated varint
   };
   while (at < reply.length) {
     const tag = varint();
@@ -80,15 +83,15 @@ export function decodeStatus(reply: Uint8Array): number | string {
     if (kind === 0) {
       const value = varint();
       if (tag === 0x08) state = value;
-      if (Number.isNaN(value)) return CUT_OFF;
+      if (Number.isNaN(value)) return UNEXPECTED_EOF;
     } else if (kind === 1 || kind === 5) at += kind === 1 ? 8 : 4;
     else if (kind === 2) {
       const length = varint();
       at += length;
-    } else return Number.isNaN(tag) ? CUT_OFF : `proto: illegal wireType ${kind}`;
-    if (!(at <= reply.length)) return CUT_OFF;
+    } else return Number.isNaN(tag) ? UNEXPECTED_EOF : `proto: illegal wireType ${kind}`;
+    if (!(at <= reply.length)) return UNEXPECTED_EOF;
   }
   return state;
 }
 
-const CUT_OFF = "unexpected EOF";
+const UNEXPECTED_EOF = "unexpected EOF";

@@ -1,21 +1,21 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { redactUrl } from "../../../lib/util/redact-url.ts";
 import { NETWORK_CHECK_TIMEOUT_MS } from "../limits.ts";
-import { repeat } from "./schedule.ts";
-import type { CheckDependencies, CheckJob, CheckRunner, Finding } from "./types.ts";
+import { schedulePeriodicCheck } from "./schedule.ts";
+import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";
 
-/** Asks a URL: 2xx is passing, 429 a warning, all else critical. Consul docs, checks: HTTP. */
-export function httpCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
-  return repeat(job, dependencies, { slots: dependencies.networkSlots, run: (signal) => ask(job, dependencies, signal) });
+/** Starts an HTTP check. A 2xx status is passing, 429 is warning, and anything else is critical. */
+export function startHttpCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
+  return schedulePeriodicCheck(job, dependencies, { slots: dependencies.networkSlots, run: (signal) => probe(job, dependencies, signal) });
 }
 
-async function ask({ definition, outputMaxBytes }: CheckJob, { web, identity }: CheckDependencies, signal: AbortSignal): Promise<Finding> {
-  if (web === undefined) throw new KvorumError("unavailable", "This agent cannot ask by HTTP");
+async function probe({ definition, outputMaxBytes }: CheckJob, { web, identity }: CheckDependencies, signal: AbortSignal): Promise<CheckResult> {
+  if (web === undefined) throw new KvorumError("unavailable", "HTTP checks are not supported on this agent");
   const method = definition.method === "" ? "GET" : definition.method;
   const { status, statusText, body } = await web.ask({
     method,
     url: definition.http,
-    headers: headersOf(definition.header, method, definition.body),
+    headers: buildHeaders(definition.header, method, definition.body),
     ...(definition.body === "" ? {} : { body: Buffer.from(definition.body) }),
     skipVerify: definition.tlsSkipVerify,
     identity,
@@ -28,15 +28,18 @@ async function ask({ definition, outputMaxBytes }: CheckJob, { web, identity }: 
   return { status: status === 429 ? "warning" : "critical", output };
 }
 
-/** Methods whose requests say nothing of a length when they have no body; of others many servers want to hear that it is 0. */
-const BARE: ReadonlySet<string> = new Set(["GET", "HEAD", "DELETE", "OPTIONS", "TRACE", "CONNECT"]);
+/**
+ * Methods that omit Content-Length when there is no body. For other methods, many servers require
+ * an explicit 0.
+ */
+const BODYLESS_METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "DELETE", "OPTIONS", "TRACE", "CONNECT"]);
 
-/** What Consul sends when nothing else is said. */
-function headersOf(given: Readonly<Record<string, readonly string[]>>, method: string, body: string): readonly (readonly [string, string])[] {
-  const headers = Object.entries(given).flatMap(([name, values]) => values.map((value): [string, string] => [name, value]));
+/** Builds the request headers, adding Consul's defaults for those that are not set. */
+function buildHeaders(configured: Readonly<Record<string, readonly string[]>>, method: string, body: string): readonly (readonly [string, string])[] {
+  const headers = Object.entries(configured).flatMap(([name, values]) => values.map((value): [string, string] => [name, value]));
   const has = (wanted: string): boolean => headers.some(([name]) => name.toLowerCase() === wanted);
   if (!has("user-agent")) headers.push(["User-Agent", "Consul Health Check"]);
   if (!has("accept")) headers.push(["Accept", "text/plain, text/*, */*"]);
-  if ((body !== "" || !BARE.has(method.toUpperCase())) && !has("content-length")) headers.push(["Content-Length", String(Buffer.byteLength(body))]);
+  if ((body !== "" || !BODYLESS_METHODS.has(method.toUpperCase())) && !has("content-length")) headers.push(["Content-Length", String(Buffer.byteLength(body))]);
   return headers;
 }

@@ -1,31 +1,31 @@
 import { unreachable } from "../../../lib/util/assert.ts";
-import { aliasCheck } from "./alias.ts";
-import { dockerCheck } from "./docker.ts";
-import { grpcCheck } from "./grpc.ts";
-import { httpCheck } from "./http.ts";
+import { startAliasCheck } from "./alias.ts";
+import { startDockerCheck } from "./docker.ts";
+import { startGrpcCheck } from "./grpc.ts";
+import { startHttpCheck } from "./http.ts";
 import type { CheckKind } from "./kind.ts";
-import { scriptCheck } from "./script.ts";
-import { tcpCheck } from "./tcp.ts";
+import { startScriptCheck } from "./script.ts";
+import { startTcpCheck } from "./tcp.ts";
 import { TtlCheck } from "./ttl.ts";
 import type { CheckDependencies, CheckJob, CheckRunner } from "./types.ts";
 
-/** Begins to run a check of this kind. */
+/** Starts a check of the specified kind. */
 export function startCheck(kind: CheckKind, job: CheckJob, dependencies: CheckDependencies): CheckRunner {
   switch (kind) {
     case "ttl":
       return new TtlCheck(job, dependencies);
     case "http":
-      return httpCheck(job, dependencies);
+      return startHttpCheck(job, dependencies);
     case "tcp":
-      return tcpCheck(job, dependencies);
+      return startTcpCheck(job, dependencies);
     case "grpc":
-      return grpcCheck(job, dependencies);
+      return startGrpcCheck(job, dependencies);
     case "docker":
-      return dockerCheck(job, dependencies);
+      return startDockerCheck(job, dependencies);
     case "script":
-      return scriptCheck(job, dependencies);
+      return startScriptCheck(job, dependencies);
     case "alias":
-      return aliasCheck(job, dependencies);
+      return startAliasCheck(job, dependencies);
     default:
       return unreachable(kind);
   }

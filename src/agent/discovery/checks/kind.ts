@@ -2,8 +2,11 @@ import type { CheckDefinition } from "../../../model/index.ts";
 
 export type CheckKind = "ttl" | "http" | "tcp" | "grpc" | "docker" | "script" | "alias";
 
-/** What a definition makes an agent do; where it says several things, Consul's order decides. `undefined`: nothing that can be done. */
-export function kindOf(check: CheckDefinition): CheckKind | undefined {
+/**
+ * Returns the kind of check to run, or `undefined` if the definition is not runnable. Uses Consul's
+ * precedence if several kinds are specified.
+ */
+export function getCheckKind(check: CheckDefinition): CheckKind | undefined {
   const repeats = check.intervalMs > 0;
   if (check.ttlMs > 0) return "ttl";
   if (check.http !== "" && repeats) return "http";
@@ -13,8 +16,11 @@ export function kindOf(check: CheckDefinition): CheckKind | undefined {
   return isAlias(check) ? "alias" : undefined;
 }
 
-/** The type that is shown, for which Consul has another order. */
-export function typeOf(check: CheckDefinition): string {
+/**
+ * Returns the check type that the API reports. Consul uses a different precedence here than for
+ * running the check.
+ */
+export function getCheckType(check: CheckDefinition): string {
   const repeats = check.intervalMs > 0;
   if (check.grpc !== "" && repeats) return "grpc";
   if (check.http !== "" && repeats) return "http";
@@ -25,8 +31,8 @@ export function typeOf(check: CheckDefinition): string {
   return check.dockerContainerId !== "" && repeats ? "docker" : "script";
 }
 
-/** What is wrong with a definition, in Consul's words. */
-export function checkFault(check: CheckDefinition): string | undefined {
+/** Validates a check definition. Returns Consul's error message, or `undefined` if it is valid. */
+export function validateCheckDefinition(check: CheckDefinition): string | undefined {
   const repeats = check.args.length > 0 || check.http !== "" || check.tcp !== "" || check.grpc !== "";
   if (check.intervalMs > 0 && check.ttlMs > 0) return "Interval and TTL cannot both be specified";
   if (repeats && check.intervalMs <= 0) return "Interval must be > 0 for Script, HTTP, or TCP checks";
@@ -36,12 +42,12 @@ export function checkFault(check: CheckDefinition): string | undefined {
   return check.outputMaxBytes < 0 ? "MaxOutputMaxSize must be positive" : undefined;
 }
 
-/** Whether it makes the agent run programs, which it does only where that is allowed. */
-export function runsPrograms(check: CheckDefinition): boolean {
+/** Reports whether the check executes a command, which requires script checks to be enabled. */
+export function isScriptCheck(check: CheckDefinition): boolean {
   return check.args.length > 0;
 }
 
-export function isStatus(status: string): boolean {
+export function isCheckStatus(status: string): boolean {
   return status === "passing" || status === "warning" || status === "critical";
 }
 

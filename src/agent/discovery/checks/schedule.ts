@@ -4,35 +4,39 @@ import { messageOf } from "../../../lib/util/errors.ts";
 import type { Slots } from "../../../lib/util/slots.ts";
 import { CHECK_INTERVAL_MIN_MS } from "../limits.ts";
 import { Thresholds } from "./thresholds.ts";
-import type { CheckDependencies, CheckJob, CheckRunner, Finding } from "./types.ts";
-
-/** One run of a check. The signal is of this run alone: it is given when the check is stopped, and whatever the run has started ends then. */
-export type CheckRun = (signal: AbortSignal) => Promise<Finding>;
+import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";
 
 /**
- * Runs a check again and again: first after a part of its interval at random, so that thousands that were registered together spread, then an
- * interval after each run has ended. What cannot be run is critical, and says why.
+ * One run of a check. The signal is specific to this run. It is aborted when the check stops, and
+ * must cancel everything the run started.
  */
-export function repeat(job: CheckJob, dependencies: CheckDependencies, how: { readonly slots: Slots; readonly run: CheckRun }): CheckRunner {
+export type CheckRun = (signal: AbortSignal) => Promise<CheckResult>;
+
+/**
+ * Runs a check periodically. The first run is delayed by a random fraction of the interval to
+ * spread out checks that were registered together. Later runs start one interval after the previous
+ * run ends. A run that throws is reported as critical with the error message.
+ */
+export function schedulePeriodicCheck(job: CheckJob, dependencies: CheckDependencies, options: { readonly slots: Slots; readonly run: CheckRun }): CheckRunner {
   const intervalMs = Math.max(CHECK_INTERVAL_MIN_MS, job.definition.intervalMs);
   const thresholds = new Thresholds(job.definition);
-  const inSlot = how.slots.owner();
+  const inSlot = options.slots.owner();
   let stopped = false;
   let running: AbortController | undefined;
 
-  const once = async (): Promise<void> => {
-    const finding = await inSlot(async () => {
+  const runOnce = async (): Promise<void> => {
+    const result = await inSlot(async () => {
       if (stopped) return undefined;
       running = new AbortController();
-      return found(how.run, running.signal);
+      return runAndCatch(options.run, running.signal);
     });
-    if (finding === undefined || stopped) return;
-    if (thresholds.passes(finding)) job.report(finding);
-    else dependencies.logger.debug("Check has not reached its threshold yet", { check: job.id, found: finding.status });
+    if (result === undefined || stopped) return;
+    if (thresholds.shouldReport(result)) job.report(result);
+    else dependencies.logger.debug("Check has not reached its threshold yet", { check: job.id, found: result.status });
   };
   const runs = new Recurring({
     clock: dependencies.clock,
-    run: once,
+    run: runOnce,
     pauseMs: () => intervalMs,
     failed: (error) => dependencies.logger.error("Check failed to run", { check: job.id, error: messageOf(error) }),
   });
@@ -46,7 +50,7 @@ export function repeat(job: CheckJob, dependencies: CheckDependencies, how: { re
   };
 }
 
-async function found(run: CheckRun, signal: AbortSignal): Promise<Finding> {
+async function runAndCatch(run: CheckRun, signal: AbortSignal): Promise<CheckResult> {
   try {
     return await run(signal);
   } catch (error) {

@@ -1,15 +1,15 @@
 import { dialFault, formatAddress, goAddress } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { NETWORK_CHECK_TIMEOUT_MS } from "../limits.ts";
-import { repeat } from "./schedule.ts";
-import type { CheckDependencies, CheckJob, CheckRunner, Finding } from "./types.ts";
+import { schedulePeriodicCheck } from "./schedule.ts";
+import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";
 
-/** Connects, and goes again. Consul docs, checks: TCP. */
-export function tcpCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
-  return repeat(job, dependencies, { slots: dependencies.networkSlots, run: (signal) => connect(job, dependencies, signal) });
+/** Starts a TCP check, which opens a connection and closes it immediately. */
+export function startTcpCheck(job: CheckJob, dependencies: CheckDependencies): CheckRunner {
+  return schedulePeriodicCheck(job, dependencies, { slots: dependencies.networkSlots, run: (signal) => connect(job, dependencies, signal) });
 }
 
-async function connect({ definition }: CheckJob, { network }: CheckDependencies, signal: AbortSignal): Promise<Finding> {
+async function connect({ definition }: CheckJob, { network }: CheckDependencies, signal: AbortSignal): Promise<CheckResult> {
   const { tcp } = definition;
   const address = goAddress(tcp);
   if (typeof address === "string") throw new KvorumError("unavailable", address);

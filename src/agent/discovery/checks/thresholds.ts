@@ -1,13 +1,14 @@
-import type { Finding } from "./types.ts";
+import type { CheckResult } from "./types.ts";
 
 /**
- * Lets a finding through only after enough of its kind in a row: `success_before_passing`, `failures_before_critical`. Warnings count as
- * successes, as in Consul. 0 and 1 let the first through.
+ * Suppresses a check result until it has occurred `success_before_passing` or
+ * `failures_before_critical` times in a row. Warnings count as successes, as in Consul. A threshold
+ * of 0 or 1 reports the first result.
  */
 export class Thresholds {
   readonly #successes: number;
   readonly #failures: number;
-  #inRow = 0;
+  #consecutive = 0;
   #kind: "success" | "failure" | undefined;
 
   constructor(limits: { readonly successBeforePassing: number; readonly failuresBeforeCritical: number }) {
@@ -15,11 +16,11 @@ export class Thresholds {
     this.#failures = limits.failuresBeforeCritical;
   }
 
-  /** Whether this finding is to be told. */
-  passes({ status }: Pick<Finding, "status">): boolean {
+  /** Records a result and returns whether it should be reported. */
+  shouldReport({ status }: Pick<CheckResult, "status">): boolean {
     const kind = status === "critical" ? "failure" : "success";
-    this.#inRow = kind === this.#kind ? this.#inRow + 1 : 1;
+    this.#consecutive = kind === this.#kind ? this.#consecutive + 1 : 1;
     this.#kind = kind;
-    return this.#inRow >= (kind === "failure" ? this.#failures : this.#successes);
+    return this.#consecutive >= (kind === "failure" ? this.#failures : this.#successes);
   }
 }

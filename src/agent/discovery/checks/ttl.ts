@@ -1,14 +1,17 @@
-import { cutReport } from "./output.ts";
-import type { CheckDependencies, CheckJob, CheckRunner, Finding } from "./types.ts";
+import { truncateCheckOutput } from "./output.ts";
+import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";
 
-/** Waits to be told, and is critical when nobody has for too long, the time not counted in which the agent could not listen. Consul docs, checks: TTL. */
+/**
+ * A check that becomes critical if it is not updated within its TTL. Time during which the agent
+ * was stalled does not count.
+ */
 export class TtlCheck implements CheckRunner {
   readonly #job: CheckJob;
   readonly #dependencies: CheckDependencies;
   #timer: Disposable | undefined;
   #lastOutput = "";
 
-  /** `remainingMs`: how much of the TTL is left, for a report from before a restart. */
+  /** `remainingMs` is the time left on the TTL of an update from before a restart. */
   constructor(job: CheckJob, dependencies: CheckDependencies, remainingMs = job.definition.ttlMs) {
     this.#job = job;
     this.#dependencies = dependencies;
@@ -19,9 +22,9 @@ export class TtlCheck implements CheckRunner {
     return this.#job.definition.ttlMs;
   }
 
-  /** Takes a report; its text is cut at the limit. Gives the text as it was kept. */
-  report(status: Finding["status"], text: string): string {
-    const output = cutReport(text, this.#job.outputMaxBytes);
+  /** Records an update and resets the TTL. Returns the output, truncated to the size limit. */
+  report(status: CheckResult["status"], text: string): string {
+    const output = truncateCheckOutput(text, this.#job.outputMaxBytes);
     this.#lastOutput = output;
     this.#wait(this.ttlMs);
     this.#job.report({ status, output });

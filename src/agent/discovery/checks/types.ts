@@ -3,8 +3,8 @@ import type { Slots } from "../../../lib/util/slots.ts";
 import type { Backend, CheckDefinition } from "../../../model/index.ts";
 import type { LocalState } from "../local-state.ts";
 
-/** What one run of a check found. */
-export interface Finding {
+/** The result of one check run. */
+export interface CheckResult {
   readonly status: "passing" | "warning" | "critical";
   readonly output: string;
 }
@@ -12,7 +12,10 @@ export interface Finding {
 /** A check that runs until it is disposed. */
 export type CheckRunner = Disposable;
 
-/** What checks see of the world. Ports that a platform lacks are missing; checks that need them fail, and say so. */
+/**
+ * The dependencies of checks. Capabilities that the platform lacks are `undefined`, and checks that
+ * need them fail with an explanation.
+ */
 export interface CheckDependencies {
   readonly clock: Clock;
   readonly lost: LostTime;
@@ -21,7 +24,10 @@ export interface CheckDependencies {
   readonly web: WebClient | undefined;
   readonly processes: Processes | undefined;
   readonly grpc: GrpcClient | undefined;
-  /** For HTTPS and gRPC with TLS; `undefined`: the system's authorities, and nothing is shown. `enable_agent_tls_for_checks`. */
+  /**
+   * TLS identity for HTTPS and gRPC checks (`enable_agent_tls_for_checks`). If `undefined`, checks
+   * trust the system CAs and present no client certificate.
+   */
   readonly identity: TlsIdentity | undefined;
   readonly logger: Logger;
   readonly local: LocalState;
@@ -29,17 +35,17 @@ export interface CheckDependencies {
   readonly nodeName: string;
   readonly networkSlots: Slots;
   readonly programSlots: Slots;
-  /** Where the Docker Engine listens, as `DOCKER_HOST` has it; empty: at its usual socket. */
+  /** The Docker Engine address in `DOCKER_HOST` format, or empty for the default socket. */
   readonly dockerHost: string;
 }
 
-/** A check to be run: its definition, its settled id, and how much of its output is kept. */
+/** A check to run, with its resolved ID and output size limit. */
 export interface CheckJob {
   readonly id: string;
-  /** Of the service that it belongs to; empty: of the node. */
+  /** ID of the check's service, or empty for a node check. */
   readonly serviceId: string;
   readonly definition: CheckDefinition;
   readonly outputMaxBytes: number;
-  /** Gets what each run found. */
-  readonly report: (finding: Finding) => void;
+  /** Receives the result of each run. */
+  readonly report: (result: CheckResult) => void;
 }

@@ -5,9 +5,9 @@ import { messageOf } from "../../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
-import { ATTACH_DEBOUNCE_MS, ATTACHABLE_RETRY_MS } from "../limits.ts";
-import { LABEL_NETWORK, LABEL_TASK_ID } from "../labels.ts";
 import type { SharedNetworks } from "../interfaces.ts";
+import { LABEL_NETWORK, LABEL_TASK_ID } from "../labels.ts";
+import { ATTACH_DEBOUNCE_MS, ATTACHABLE_RETRY_MS } from "../limits.ts";
 import { getObjectField } from "./container-state.ts";
 
 export interface AttachedNamesOptions {

@@ -1,7 +1,7 @@
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import type { PortConfig } from "../../../model/index.ts";
-import { LABEL_SANDBOX, LABEL_TASK_ID } from "../labels.ts";
 import type { TaskRuntimeInfo } from "../interfaces.ts";
+import { LABEL_SANDBOX, LABEL_TASK_ID } from "../labels.ts";
 
 /** The fields of `GET /containers/ID/json` that are relevant to a task. */
 export interface ContainerState {

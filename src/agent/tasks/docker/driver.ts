@@ -1,20 +1,20 @@
-import { type Engine, DockerApiError } from "../../../lib/docker-client/index.ts";
+import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
 import type { Clock, Logger } from "../../../lib/platform/index.ts";
 import { unlessAborted } from "../../../lib/util/abort.ts";
 import { messageOf } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { LogLine, TaskLogOptions } from "../../../model/index.ts";
 import { type NodeDescription, type TaskRow, taskName } from "../../../model/index.ts";
-import { expandTaskSpec } from "../expand-spec.ts";
 import { isTransient, TaskError } from "../errors.ts";
+import { expandTaskSpec } from "../expand-spec.ts";
+import type { Driver, SharedNetworks, TaskAssignment, TaskExit, TaskRuntimeInfo } from "../interfaces.ts";
 import { KILLED_EXIT_CODE, STOP_EXTRA_MS, STOP_GRACE_MS } from "../limits.ts";
-import { type Payload, listPayloads, type TaskFiles } from "../payloads.ts";
-import type { Driver, TaskExit, TaskRuntimeInfo, SharedNetworks, TaskAssignment } from "../interfaces.ts";
+import { listPayloads, type Payload, type TaskFiles } from "../payloads.ts";
 import { AttachedNames } from "./attached-names.ts";
 import { buildContainerConfig } from "./container.ts";
+import { type ContainerState, parseContainerState } from "./container-state.ts";
 import type { FormerNodes } from "./former-nodes.ts";
 import { ImagePuller } from "./images.ts";
-import { type ContainerState, parseContainerState } from "./container-state.ts";
 import { containerLogs } from "./logs.ts";
 import type { EngineMonitor } from "./monitor.ts";
 import { EngineNetworks } from "./networks.ts";
@@ -184,7 +184,11 @@ export class EngineDriver implements Driver {
   /** Creates the container. `pullError` explains why the engine does not have the image. */
   async #create(
     task: TaskRow,
-    { body, pullError, signal }: { readonly body: ReturnType<typeof buildContainerConfig>; readonly pullError: Error | undefined; readonly signal: AbortSignal },
+    {
+      body,
+      pullError,
+      signal,
+    }: { readonly body: ReturnType<typeof buildContainerConfig>; readonly pullError: Error | undefined; readonly signal: AbortSignal },
   ): Promise<void> {
     const call = { method: "POST", path: `/containers/create?name=${encodeURIComponent(taskName(task))}`, body, signal };
     try {
@@ -200,7 +204,11 @@ export class EngineDriver implements Driver {
   async #stopContainer(task: TaskRow): Promise<void> {
     const grace = task.spec.ContainerSpec?.StopGracePeriod;
     const graceMs = grace === undefined ? STOP_GRACE_MS : grace / 1e6;
-    await this.#engine.request({ method: "POST", path: `/containers/${taskName(task)}/stop?t=${Math.ceil(graceMs / 1000)}`, timeoutMs: graceMs + STOP_EXTRA_MS });
+    await this.#engine.request({
+      method: "POST",
+      path: `/containers/${taskName(task)}/stop?t=${Math.ceil(graceMs / 1000)}`,
+      timeoutMs: graceMs + STOP_EXTRA_MS,
+    });
   }
 
   async #inspect(task: TaskRow, signal: AbortSignal | undefined): Promise<ContainerState> {
@@ -250,7 +258,11 @@ function isStatus(error: unknown, status: number): boolean {
  * Returns the state of a container that was removed externally, using the exit code from its event
  * or else assuming that it was killed.
  */
-function inspectRemoved(error: unknown, { status }: TaskRow, { exitCode }: ContainerSubscription): Pick<ContainerState, "running" | "health" | "error" | "sandbox" | "facts"> {
+function inspectRemoved(
+  error: unknown,
+  { status }: TaskRow,
+  { exitCode }: ContainerSubscription,
+): Pick<ContainerState, "running" | "health" | "error" | "sandbox" | "facts"> {
   if (!isStatus(error, 404)) throw error;
   const facts = { containerId: status.containerId, pid: 0, exitCode: exitCode ?? KILLED_EXIT_CODE, ports: status.ports, address: "", hasHealthCheck: false };
   return { running: false, health: "none", error: "", sandbox: undefined, facts };

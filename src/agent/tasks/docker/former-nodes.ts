@@ -1,4 +1,4 @@
-import { type Engine, DockerApiError } from "../../../lib/docker-client/index.ts";
+import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
 import type { Files, Logger, PrivateFiles } from "../../../lib/platform/index.ts";
 import { passBugs } from "../../../lib/util/assert.ts";
 import { messageOf } from "../../../lib/util/errors.ts";
@@ -6,7 +6,7 @@ import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { isSwarmId } from "../../../model/index.ts";
 import { isTransient } from "../errors.ts";
 import { LABEL_NODE_ID } from "../labels.ts";
-import { isSandbox, getObjectField } from "./container-state.ts";
+import { getObjectField, isSandbox } from "./container-state.ts";
 import { findTaskId } from "./ownership.ts";
 
 export interface FormerNodesOptions {

@@ -1,4 +1,4 @@
-import { type Engine, DockerApiError, type Frame, FrameReader } from "../../../lib/docker-client/index.ts";
+import { DockerApiError, type Engine, type Frame, FrameReader } from "../../../lib/docker-client/index.ts";
 import { parseJsonTime } from "../../../lib/platform/index.ts";
 import type { LogLine, TaskLogOptions } from "../../../model/index.ts";
 
@@ -45,7 +45,11 @@ export async function* containerLogs({ engine, container, hasTerminal, wish: opt
 function parseLogLine({ stream, payload }: Frame): LogLine {
   const spaceAt = payload.indexOf(SPACE);
   const end = payload.at(-1) === LINE_END ? payload.length - 1 : payload.length;
-  return { stream: stream === 2 ? "stderr" : "stdout", at: parseJsonTime(payload.toString("latin1", 0, spaceAt)) || 0, text: payload.subarray(spaceAt + 1, end) };
+  return {
+    stream: stream === 2 ? "stderr" : "stdout",
+    at: parseJsonTime(payload.toString("latin1", 0, spaceAt)) || 0,
+    text: payload.subarray(spaceAt + 1, end),
+  };
 }
 
 /** A longer line is split. A task that draws a progress bar may never write a newline. */

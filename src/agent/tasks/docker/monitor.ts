@@ -1,4 +1,4 @@
-import { Engine, DockerApiError } from "../../../lib/docker-client/index.ts";
+import { DockerApiError, Engine } from "../../../lib/docker-client/index.ts";
 import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
 import { passBugs } from "../../../lib/util/assert.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";

@@ -1,4 +1,4 @@
-import { type Engine, DockerApiError } from "../../../lib/docker-client/index.ts";
+import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { type NetworkRow, OVERLAY_OPTIONS, parseMtuOption } from "../../../model/index.ts";

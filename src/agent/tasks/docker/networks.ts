@@ -1,4 +1,4 @@
-import { type Engine, DockerApiError } from "../../../lib/docker-client/index.ts";
+import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
 import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
 import { passBugs } from "../../../lib/util/assert.ts";
 import { messageOf } from "../../../lib/util/errors.ts";
@@ -6,9 +6,9 @@ import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { NetworkRow } from "../../../model/index.ts";
 import { TaskError } from "../errors.ts";
-import { MAX_NAME_SERVERS, ATTACHABLE_RETRY_MS, ATTACHABLE_CHECK_MS } from "../limits.ts";
-import { LABEL_NETWORK } from "../labels.ts";
 import type { SharedNetworks, TaskAssignment } from "../interfaces.ts";
+import { LABEL_NETWORK } from "../labels.ts";
+import { ATTACHABLE_CHECK_MS, ATTACHABLE_RETRY_MS, MAX_NAME_SERVERS } from "../limits.ts";
 import { driverSettings } from "./network-settings.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { type Engine, DockerApiError } from "../../../lib/docker-client/index.ts";
+import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
 import { isJsonArray, type JsonObject } from "../../../lib/util/json.ts";
 import { LABEL_TASK_ID } from "../labels.ts";
 import { getObjectField } from "./container-state.ts";

@@ -1,4 +1,4 @@
-import { type Engine, DockerApiError } from "../../../lib/docker-client/index.ts";
+import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
 import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
 import { passBugs } from "../../../lib/util/assert.ts";
 import { messageOf } from "../../../lib/util/errors.ts";
@@ -6,9 +6,9 @@ import type { JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { ContainerSpec, TaskRow } from "../../../model/index.ts";
 import { isTransient } from "../errors.ts";
-import { SANDBOX_IDLE_MS, SANDBOX_RETRY_MS } from "../limits.ts";
 import { LABEL_NODE_ID, LABEL_SANDBOX } from "../labels.ts";
-import { type ContainerState, parseContainerState, isSandbox, getSandboxId } from "./container-state.ts";
+import { SANDBOX_IDLE_MS, SANDBOX_RETRY_MS } from "../limits.ts";
+import { type ContainerState, getSandboxId, isSandbox, parseContainerState } from "./container-state.ts";
 import type { ContainerWatch } from "./watch.ts";
 
 export interface SandboxOptions {

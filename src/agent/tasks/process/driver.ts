@@ -26,13 +26,13 @@ import {
   type TaskRow,
   unsupportedProcessOptions,
 } from "../../../model/index.ts";
-import { type ExpandedSpec, expandTaskSpec } from "../expand-spec.ts";
 import { TaskError } from "../errors.ts";
+import { type ExpandedSpec, expandTaskSpec } from "../expand-spec.ts";
+import type { Driver, TaskAssignment, TaskExit, TaskRuntimeInfo } from "../interfaces.ts";
 import { HEALTH_OUTPUT_BYTES, KILLED_EXIT_CODE, STOP_GRACE_MS } from "../limits.ts";
-import { type Payload, listPayloads, type TaskFiles } from "../payloads.ts";
-import type { Driver, TaskExit, TaskRuntimeInfo, TaskAssignment } from "../interfaces.ts";
+import { listPayloads, type Payload, type TaskFiles } from "../payloads.ts";
 import { buildProcessEnvironment } from "./environment.ts";
-import { ProcessHealthChecker, healthCommand } from "./health.ts";
+import { healthCommand, ProcessHealthChecker } from "./health.ts";
 import { ProcessOutput } from "./output.ts";
 import { ProcessPorts } from "./ports.ts";
 import { type ProcessRecord, TaskDirectory } from "./record.ts";

@@ -20,7 +20,11 @@ export interface EnvironmentOptions {
 }
 
 /** Builds the environment of a task's process. Variables from the spec take precedence. */
-export function buildProcessEnvironment(task: TaskRow, { spec }: ExpandedSpec, { own, ports, user, files }: EnvironmentOptions): Readonly<Record<string, string>> {
+export function buildProcessEnvironment(
+  task: TaskRow,
+  { spec }: ExpandedSpec,
+  { own, ports, user, files }: EnvironmentOptions,
+): Readonly<Record<string, string>> {
   const env: Record<string, string> = Object.create(null); // `__proto__` is a valid name.
   for (const name of INHERITED_VARIABLES) {
     const value = own[name];

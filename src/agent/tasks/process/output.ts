@@ -1,6 +1,6 @@
 import { type Clock, type GrowingFiles, pause } from "../../../lib/platform/index.ts";
 import type { LogLine, TaskLogOptions } from "../../../model/index.ts";
-import { OUTPUT_FALLBACK_POLL_MS, OUTPUT_TIMESTAMP_INTERVAL_MS, OUTPUT_POLL_MS } from "../limits.ts";
+import { OUTPUT_FALLBACK_POLL_MS, OUTPUT_POLL_MS, OUTPUT_TIMESTAMP_INTERVAL_MS } from "../limits.ts";
 import { StreamFile } from "./stream-file.ts";
 
 const LINE_END = 10;

@@ -1,4 +1,4 @@
 export { WatchCore, type WatchOptions } from "./core.ts";
-export { WatchParameters, WatchConfigError } from "./parameters.ts";
-export { type CommonWatchParams, isConnectWatchType, rejectUnknownWatchParams, parseCommonWatchParams, parseWatchPlan } from "./plan.ts";
+export { WatchConfigError, WatchParameters } from "./parameters.ts";
+export { type CommonWatchParams, isConnectWatchType, parseCommonWatchParams, parseWatchPlan, rejectUnknownWatchParams } from "./plan.ts";
 export type { Question, WatchCheckpoint, WatchEffect, WatchEvent, WatchPlan } from "./types.ts";

@@ -1,4 +1,4 @@
-import { type WatchParameters, WatchConfigError } from "./parameters.ts";
+import { WatchConfigError, type WatchParameters } from "./parameters.ts";
 import { WATCH_OUTPUT_SCHEMAS } from "./schemas.ts";
 import type { Question, WatchPlan } from "./types.ts";
 

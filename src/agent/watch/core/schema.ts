@@ -43,7 +43,9 @@ export function applyOutputSchema(value: JsonValue | undefined, shape: WatchOutp
     case "struct": {
       const from = isJsonObject(value) ? value : {};
       const fields = shape.fields.map(({ name, shape: inner, optional }) => [name, from[name], inner, optional] as const);
-      return Object.fromEntries(fields.filter(([, raw, , optional]) => !optional || !isEmpty(raw)).map(([name, raw, inner]) => [name, applyOutputSchema(raw, inner)]));
+      return Object.fromEntries(
+        fields.filter(([, raw, , optional]) => !optional || !isEmpty(raw)).map(([name, raw, inner]) => [name, applyOutputSchema(raw, inner)]),
+      );
     }
     default:
       return unreachable(shape);

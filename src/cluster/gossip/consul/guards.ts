@@ -20,7 +20,8 @@ export interface GuardOptions {
 export function lanGuard(own: GuardOptions): MergeGuard {
   const holders = new NodeIdIndex();
   return {
-    refuse: (node) => checkDatacenterAndSegment(node, own) ?? checkLocalIdConflict(node, own) ?? checkClusterId(node, own.pool?.()) ?? holders.claim(node, own.pool?.()),
+    refuse: (node) =>
+      checkDatacenterAndSegment(node, own) ?? checkLocalIdConflict(node, own) ?? checkClusterId(node, own.pool?.()) ?? holders.claim(node, own.pool?.()),
     refuseList: (nodes) => checkDuplicateIds(nodes),
   };
 }

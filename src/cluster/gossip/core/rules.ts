@@ -1,6 +1,6 @@
 import { unreachable } from "../../../lib/util/assert.ts";
-import { MIN_MEMBERS_FOR_EXTENSION, MAX_SUSPICION_EXTENSIONS, INCARNATION_MAX, MEMBERS_MAX } from "./limits.ts";
-import { type MemberRow, toMember, sameAddress, sameBytes } from "./members.ts";
+import { INCARNATION_MAX, MAX_SUSPICION_EXTENSIONS, MEMBERS_MAX, MIN_MEMBERS_FOR_EXTENSION } from "./limits.ts";
+import { type MemberRow, sameAddress, sameBytes, toMember } from "./members.ts";
 import type { Alive, Dead, PushPullNode, Suspect } from "./messages.ts";
 import type { GossipCoreState } from "./shared.ts";
 import { Suspicion } from "./suspicion.ts";
@@ -265,7 +265,10 @@ function findVersionConflict(all: readonly Versioned[]): { name: string; reason:
     const stranger = all.find(({ versions }) => (versions?.[at + 2] ?? 0) < lowest || (versions?.[at + 2] ?? 0) > highest);
     if (stranger !== undefined) {
       const what = at === 0 ? "memberlist" : "Serf";
-      return { name: stranger.name, reason: `${what} version ${stranger.versions?.[at + 2] ?? 0} is outside the range supported by all members, ${lowest} to ${highest}` };
+      return {
+        name: stranger.name,
+        reason: `${what} version ${stranger.versions?.[at + 2] ?? 0} is outside the range supported by all members, ${lowest} to ${highest}`,
+      };
     }
   }
   return undefined;

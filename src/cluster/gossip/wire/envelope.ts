@@ -1,6 +1,6 @@
 import type { DatagramMessage, StreamMessage } from "../core/index.ts";
 import { TruncatedError, WireError } from "./error.ts";
-import { decodeCompressed, encodeCompound, encodeCompressed, encodeCrc, unwrapLayers, stripCrc } from "./layers.ts";
+import { decodeCompressed, encodeCompound, encodeCompressed, encodeCrc, stripCrc, unwrapLayers } from "./layers.ts";
 import { MAX_COMPRESSED_BYTES, MAX_SEALED_BYTES, MAX_STREAM_SCAN_BYTES, MAX_UNPACKED_BYTES, MAX_UNPACKED_DATAGRAM_BYTES } from "./limits.ts";
 import { decodeMessage, decodeStreamMessage, encodeStreamMessage, TYPE } from "./memberlist.ts";
 import { SEAL_OVERHEAD_BYTES, seal, unseal } from "./seal.ts";

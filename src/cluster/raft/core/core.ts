@@ -13,7 +13,7 @@ import type { RaftCoreOptions } from "./options.ts";
 import type { Progress } from "./progress.ts";
 import { holdsLease, releaseReads } from "./read-index.ts";
 import { handleAppendOk, handleHeartbeatOk, handleReject, sendCommitIndex } from "./replication.ts";
-import { bootstrap, changeMembership, propose, readIndex, resign, serverUnreachable, handleStall, transferLeadership } from "./requests.ts";
+import { bootstrap, changeMembership, handleStall, propose, readIndex, resign, serverUnreachable, transferLeadership } from "./requests.ts";
 import { becomeFollower } from "./roles.ts";
 import { chunkWritten, handleSnapshotInstalled, installFailed } from "./snapshot-receiver.ts";
 import { handleSnapshotAck, snapshotMissing } from "./snapshot-sender.ts";

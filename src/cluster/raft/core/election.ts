@@ -11,7 +11,9 @@ export function ticksToElection(state: CoreState): number {
   if (!state.mayCampaign) return Number.POSITIVE_INFINITY;
   if (state.soleVoter) return 1;
   const remaining = state.electionTimeout - state.electionElapsed;
-  return state.role === "follower" && state.disconnectTimeout !== undefined ? Math.min(remaining, state.disconnectTimeout - state.ticksSinceLeaderContact) : remaining;
+  return state.role === "follower" && state.disconnectTimeout !== undefined
+    ? Math.min(remaining, state.disconnectTimeout - state.ticksSinceLeaderContact)
+    : remaining;
 }
 
 /** Advances the election timer of a non-leader. */

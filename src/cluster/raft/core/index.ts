@@ -3,7 +3,7 @@ export { decodeConfiguration, decodeEntry, decodeRaftMessage, decodeSnapshotMeta
 export type * from "./effects.ts";
 export type * from "./events.ts";
 export { entryBytes } from "./log.ts";
-export { validateRaftConfiguration, buildRaftConfiguration, findServer, isVoter } from "./membership.ts";
+export { buildRaftConfiguration, findServer, isVoter, validateRaftConfiguration } from "./membership.ts";
 export type * from "./messages.ts";
 export { DEFAULT_TIMING, type RaftCoreOptions, type RaftTiming } from "./options.ts";
 export { majority } from "./quorum.ts";

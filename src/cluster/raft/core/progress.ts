@@ -89,7 +89,8 @@ export class Progress {
     if (match > this.match) this.match = match;
     if (this.next <= match) this.next = asIndex(match + 1);
     let done = 0;
-    while (done < this.#inflightLastIndexes.length && (this.#inflightLastIndexes[done] as number) <= match) this.#inflightBytes -= this.#inflightSizes[done++] as number;
+    while (done < this.#inflightLastIndexes.length && (this.#inflightLastIndexes[done] as number) <= match)
+      this.#inflightBytes -= this.#inflightSizes[done++] as number;
     if (done > 0) {
       this.#inflightLastIndexes.splice(0, done);
       this.#inflightSizes.splice(0, done);

@@ -4,7 +4,7 @@ import { asIndex, asTerm, type Index, type NodeId } from "../../../lib/util/ids.
 import { campaign, leaderUnreachable } from "./election.ts";
 import { appendCommands, appendConfiguration, handOver } from "./leader.ts";
 import type { Leadership } from "./leadership.ts";
-import { validateRaftConfiguration, buildRaftConfiguration, planChange } from "./membership.ts";
+import { buildRaftConfiguration, planChange, validateRaftConfiguration } from "./membership.ts";
 import { releaseReads } from "./read-index.ts";
 import { broadcastHeartbeat, peerUnreachable } from "./replication.ts";
 import { becomeFollower } from "./roles.ts";

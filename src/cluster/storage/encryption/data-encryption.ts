@@ -9,29 +9,30 @@ import { DataKeys } from "./data-keys.ts";
 import { EncryptedFiles } from "./encrypted-files.ts";
 import { type MasterKey, parseMasterKey, readMasterKeys } from "./master-key.ts";
 import { checkNothingEncrypted } from "./missing-keys.ts";
-import { type Holder, readStoredKeys, type StoredKeys, unwrapKey, wrapKey, writeStoredKeys } from "./stored-keys.ts";
+import { type KeyProtection, readStoredKeys, type StoredKeys, unwrapKey, wrapKey, writeStoredKeys } from "./stored-keys.ts";
 
 export interface DataEncryptionOptions {
   readonly platform: Pick<Platform, "files" | "log">;
   /** The data directory. */
   readonly folder: string;
-  /** `data_key_file`; empty: there is none. */
+  /** The `data_key_file` setting, or empty if there is none. */
   readonly keyFile: string;
-  /** The key file only opens what is encrypted; it changes nothing. */
+  /** If true, the key file is used only for decryption and no keys are changed. */
   readonly keepsKeys?: boolean;
 }
 
-/** A log that can write its records anew with the key that is current. */
+/** A log that can re-encrypt its records with the current key. */
 export interface EncryptedLog {
-  encryptAnew(signal: AbortSignal): Promise<void>;
+  reencrypt(signal: AbortSignal): Promise<void>;
 }
 
 /**
- * Encryption of one data directory, by choice. Data keys encrypt log, snapshots and secret files; a master key, which is kept elsewhere, encrypts the data
- * keys. Another master key brings another data key. What is there already is written anew behind everyone's back, and can be read all the while.
+ * Optional encryption at rest for a data directory. Data keys encrypt the log, snapshots and secret
+ * files. A master key, stored elsewhere, wraps the data keys. Changing the master key creates a new
+ * data key, and existing data is re-encrypted in the background while it stays readable.
  */
 export class DataEncryption {
-  /** The machine's files. Those in the data directory are encrypted. */
+  /** A file system wrapper that encrypts the files in the data directory. */
   readonly files: Files;
   readonly format: FormatFile;
   readonly keys = new DataKeys();
@@ -40,16 +41,16 @@ export class DataEncryption {
   readonly #options: DataEncryptionOptions;
   readonly #logger: Logger;
   readonly #encryptedFiles: EncryptedFiles;
-  /** As `encryption.json` says. */
+  /** The contents of `encryption.json`. */
   #stored: StoredKeys | undefined;
-  /** The data keys themselves; `undefined` while they are locked. */
+  /** The unwrapped data keys, or `undefined` while locked. */
   #plain: ReadonlyMap<number, Buffer> | undefined;
   #master: MasterKey | undefined;
   #configured: MasterKey | undefined;
   #unlockKey: MasterKey | undefined;
   #owned = false;
   #log: EncryptedLog | undefined;
-  #turn: Promise<void> = Promise.resolve();
+  #queue: Promise<void> = Promise.resolve();
   #changed: () => void = () => undefined;
 
   private constructor(options: DataEncryptionOptions, stored: StoredKeys | undefined) {
@@ -62,7 +63,10 @@ export class DataEncryption {
     this.#stored = stored;
   }
 
-  /** Reads which keys there are and opens them if it can. Changes nothing. Rejects with `config` when the key file is missing or wrong, and with `corrupt`. */
+  /**
+   * Reads the stored keys and unwraps them if possible, without writing anything. Rejects with
+   * `config` if the key file is missing or wrong, or with `corrupt`.
+   */
   static async open(options: DataEncryptionOptions): Promise<DataEncryption> {
     const { platform, folder, keyFile } = options;
     const stored = await readStoredKeys(platform.files, folder);
@@ -78,31 +82,37 @@ export class DataEncryption {
     return encryption;
   }
 
-  /** Whether the data can only be read after `unlock`. */
+  /** Whether `unlock` must be called before the data can be read. */
   get locked(): boolean {
     return this.#plain === undefined;
   }
 
-  /** Opens the data keys by the unlock key of a swarm. False: it is another one. Throws `bad-request` when it is no key at all. */
+  /**
+   * Unwraps the data keys with a swarm unlock key. Returns false if it is the wrong key. Throws
+   * `bad-request` if it is malformed.
+   */
   unlock(text: string): boolean {
     const master = text.startsWith("SWMKEY-1-") ? parseMasterKey(text) : undefined;
     if (master === undefined) throw new KvorumError("bad-request", "invalid key string");
     return this.#open(master);
   }
 
-  /** Reads a key file; what it gives makes its first key count. Rejects with `config`, and changes nothing then. */
+  /**
+   * Reads a key file and returns a function that makes its first key the master key. Rejects with
+   * `config` without changing anything.
+   */
   async prepare(keyFile: string): Promise<() => Promise<void>> {
     const [master] = keyFile === "" ? [] : await readMasterKeys(this.#options.platform.files, keyFile);
     return () => {
       this.#configured = master;
-      return this.#protect();
+      return this.#applyMasterKey();
     };
   }
 
   /** Protects the data keys with the swarm's unlock key, or stops doing so if `key` is empty. */
   async autolock(key: string): Promise<void> {
     this.#unlockKey = key === "" ? undefined : parseMasterKey(key);
-    await this.#protect();
+    await this.#applyMasterKey();
   }
 
   /**
@@ -117,8 +127,8 @@ export class DataEncryption {
     const begin = async (): Promise<void> => {
       if (ending.signal.aborted || this.#options.keepsKeys === true) return;
       this.#owned = true;
-      await this.#protect();
-      working = this.#keepEncrypted(ending.signal);
+      await this.#applyMasterKey();
+      working = this.#runReencryptionLoop(ending.signal);
     };
     await (isNew ? begin() : this.changes.apply(begin));
     return {
@@ -127,12 +137,12 @@ export class DataEncryption {
         ending.abort();
         this.#changed();
         await working;
-        await this.#turn;
+        await this.#queue;
       },
     };
   }
 
-  /** The log has been read, and can be written anew until the result is disposed. */
+  /** Registers a loaded log for re-encryption until the result is disposed. */
   attach(log: EncryptedLog): Disposable {
     this.#log = log;
     this.#changed();
@@ -143,8 +153,8 @@ export class DataEncryption {
     };
   }
 
-  /** Gives up what nobody can read without the keys, and the keys. */
-  async forget(): Promise<void> {
+  /** Deletes the encrypted files and the keys. */
+  async discardEncryptedData(): Promise<void> {
     await this.#encryptedFiles.removeEncrypted();
     await writeStoredKeys(this.#options.platform.files, this.#options.folder, undefined);
     await this.format.update({ encrypted: false });
@@ -171,13 +181,16 @@ export class DataEncryption {
     return true;
   }
 
-  /** Makes the key count that should, one change after the other. It is on disk before anything is encrypted with it. */
-  #protect(): Promise<void> {
-    const done = this.#turn.then(async () => {
-      const holder: Holder = this.#unlockKey !== undefined ? "unlock-key" : this.#configured !== undefined ? "key-file" : "anybody";
+  /**
+   * Switches to the desired master key. Changes are serialized, and a new data key is persisted
+   * before it is used.
+   */
+  #applyMasterKey(): Promise<void> {
+    const done = this.#queue.then(async () => {
+      const holder: KeyProtection = this.#unlockKey !== undefined ? "unlock-key" : this.#configured !== undefined ? "key-file" : "anybody";
       const master = this.#unlockKey ?? this.#configured;
       if (!this.#owned || this.#plain === undefined) return;
-      if (isSame(master, this.#master) && holder === (this.#stored?.holder ?? "anybody")) return;
+      if (isSameKey(master, this.#master) && holder === (this.#stored?.holder ?? "anybody")) return;
       const plain = new Map(this.#plain);
       if (master !== undefined) plain.set(Math.max(0, ...plain.keys()) + 1, randomBytes(32));
       await this.#store(plain, { holder, master, complete: false });
@@ -186,11 +199,11 @@ export class DataEncryption {
       });
       this.#changed();
     });
-    this.#turn = done.catch(() => undefined); // whoever asked for it hears of it
+    this.#queue = done.catch(() => undefined); // the caller receives the error
     return done;
   }
 
-  /** With a master key the newest data key is the current one. */
+  /** Persists the data keys. With a master key, the newest data key becomes the current one. */
   async #store(plain: ReadonlyMap<number, Buffer>, by: Protection): Promise<void> {
     const { holder, master, complete } = by;
     const { folder } = this.#options;
@@ -208,34 +221,36 @@ export class DataEncryption {
     this.keys.replace(plain, current);
   }
 
-  async #keepEncrypted(signal: AbortSignal): Promise<void> {
+  async #runReencryptionLoop(signal: AbortSignal): Promise<void> {
     for (let isFirst = true; !signal.aborted; isFirst = false) {
       const change = new Promise<void>((resolve) => {
         this.#changed = resolve;
       });
       try {
-        if (this.#stored?.complete === false) await this.#encryptAnew(signal);
-        // Earlier versions left some kinds of files in plain text.
-        else if (isFirst && this.#stored !== undefined) await this.#encryptedFiles.encryptAnew(signal);
+        if (this.#stored?.complete === false) await this.#reencrypt(signal);
+        // Earlier versions left some kinds of files unencrypted.
+        else if (isFirst && this.#stored !== undefined) await this.#encryptedFiles.reencrypt(signal);
       } catch (error) {
         passBugs(error);
-        if (!signal.aborted) this.#logger.warn("Cannot encrypt the data directory anew; trying again at the next start", { error: messageOf(error) });
+        if (!signal.aborted) this.#logger.warn("Failed to re-encrypt the data directory; will retry at the next start", { error: messageOf(error) });
       }
       if (!signal.aborted) await change;
     }
   }
 
-  /** Writes everything with the current key, and forgets the others. */
-  async #encryptAnew(signal: AbortSignal): Promise<void> {
+  /** Re-encrypts everything with the current key, then drops the old keys. */
+  async #reencrypt(signal: AbortSignal): Promise<void> {
     const { folder, platform } = this.#options;
     const { current } = this.keys;
-    const begunWith = this.#stored;
-    await this.#encryptedFiles.encryptAnew(signal);
-    if (this.#log !== undefined) await this.#log.encryptAnew(signal);
-    else if ((await platform.files.list(join(folder, "raft", "log"))).length > 0) return; // it is about to be read
-    const done = this.#turn.then(async () => {
-      // Not by the number: plain text is 0 again after a key in between, with which something may have been written.
-      if (signal.aborted || this.#stored !== begunWith) return;
+    const initialKeys = this.#stored;
+    await this.#encryptedFiles.reencrypt(signal);
+    if (this.#log !== undefined) await this.#log.reencrypt(signal);
+    // the log has not been loaded yet
+    else if ((await platform.files.list(join(folder, "raft", "log"))).length > 0) return;
+    const done = this.#queue.then(async () => {
+      // Compare by identity, not key number: plaintext is always 0, even if another key was used in
+      // between.
+      if (signal.aborted || this.#stored !== initialKeys) return;
       const key = this.#plain?.get(current);
       await this.#store(new Map(key === undefined ? [] : [[current, key]]), {
         holder: this.#stored?.holder ?? "anybody",
@@ -244,17 +259,17 @@ export class DataEncryption {
       });
       this.#logger.info(current === 0 ? "The data directory is plain text again" : "The data directory is encrypted", { folder });
     });
-    this.#turn = done.catch(() => undefined); // told by who waits for it
+    this.#queue = done.catch(() => undefined); // the caller receives the error
     await done;
   }
 }
 
 interface Protection {
-  readonly holder: Holder;
+  readonly holder: KeyProtection;
   readonly master: MasterKey | undefined;
   readonly complete: boolean;
 }
 
-function isSame(a: MasterKey | undefined, b: MasterKey | undefined): boolean {
+function isSameKey(a: MasterKey | undefined, b: MasterKey | undefined): boolean {
   return a === undefined || b === undefined ? a === b : a.equals(b);
 }

@@ -2,7 +2,7 @@ import { isAbsolute, join, relative } from "node:path";
 import type { Files, FileWriter, Logger } from "../../../lib/platform/index.ts";
 import { CorruptError } from "../errors.ts";
 import type { FormatFile } from "../format.ts";
-import { type DataKeys, FILE_BLOCK_BYTES, FILE_HEADER_BYTES, keyNumberOf, plainSizeOf, STORED_BLOCK_BYTES } from "./data-keys.ts";
+import { type DataKeys, FILE_BLOCK_BYTES, FILE_HEADER_BYTES, getPlaintextSize, readKeyNumber, STORED_BLOCK_BYTES } from "./data-keys.ts";
 import { EncryptingWriter, WatchedWriter } from "./encrypting-writer.ts";
 import { isAgentFile, isEncryptable, isKnownToFormat2, isLeftover, isSetAside, listEncryptable } from "./layout.ts";
 
@@ -25,24 +25,26 @@ interface OpenFile {
 }
 
 /**
- * The machine's files, with everything in the data directory encrypted unless `layout.ts` exempts
+ * A file system wrapper that encrypts everything in the data directory unless `layout.ts` exempts
  * it. Plaintext files remain readable.
  */
 export class EncryptedFiles implements Files {
   readonly #files: Files;
-  readonly #folder: string;
+  readonly #dataDir: string;
   readonly #keys: DataKeys;
   readonly #format: FormatFile;
   readonly #logger: Logger;
   readonly #open = new Set<OpenFile>();
-  /** Nobody changes a file while it is written with another key. Snapshots take long, and hold up none but themselves. */
-  readonly #turns = { snapshots: Promise.resolve(), others: Promise.resolve() };
+  /**
+   * Serializes writes with re-encryption. Snapshots have their own queue because they take long.
+   */
+  readonly #queues = { snapshots: Promise.resolve(), others: Promise.resolve() };
   /** Settles when the latest re-encrypted file is in place. Each swap replaces the promise. */
   #lastSwap: Promise<unknown> = Promise.resolve();
 
   constructor({ files, folder, keys, format, logger }: EncryptedFilesOptions) {
     this.#files = files;
-    this.#folder = folder;
+    this.#dataDir = folder;
     this.#keys = keys;
     this.#format = format;
     this.#logger = logger;
@@ -51,7 +53,7 @@ export class EncryptedFiles implements Files {
   read(path: string): Promise<Buffer | undefined> {
     return this.#readOneVersion(async () => {
       const stored = await this.#files.read(path);
-      if (stored === undefined || !this.#isSecret(path) || keyNumberOf(stored) === 0) return stored;
+      if (stored === undefined || !this.#isSecret(path) || readKeyNumber(stored) === 0) return stored;
       const header = stored.subarray(0, FILE_HEADER_BYTES);
       return this.#decrypt(path, { header, storedBytes: stored.length, from: 0 }, stored.subarray(FILE_HEADER_BYTES));
     });
@@ -59,7 +61,7 @@ export class EncryptedFiles implements Files {
 
   readAt(path: string, offset: number, length: number): Promise<Buffer> {
     return this.#readOneVersion(async () => {
-      const header = await this.#headerOf(path);
+      const header = await this.#readHeader(path);
       if (header === undefined) return this.#files.readAt(path, offset, length);
       const storedBytes = (await this.#files.size(path)) ?? 0;
       const first = Math.floor(offset / FILE_BLOCK_BYTES);
@@ -74,7 +76,7 @@ export class EncryptedFiles implements Files {
   size(path: string): Promise<number | undefined> {
     return this.#readOneVersion(async () => {
       const storedBytes = await this.#files.size(path);
-      return storedBytes !== undefined && (await this.#headerOf(path)) !== undefined ? plainSizeOf(storedBytes) : storedBytes;
+      return storedBytes !== undefined && (await this.#readHeader(path)) !== undefined ? getPlaintextSize(storedBytes) : storedBytes;
     });
   }
 
@@ -96,18 +98,18 @@ export class EncryptedFiles implements Files {
   }
 
   replace(path: string, content: Uint8Array): Promise<void> {
-    return this.#inTurn(path, async () => {
+    return this.#runSerialized(path, async () => {
       await this.#raiseFormatFor(path);
-      await this.#files.replace(path, this.#encrypted(path, content));
+      await this.#files.replace(path, this.#encrypt(path, content));
     });
   }
 
   rename(from: string, to: string): Promise<void> {
-    return this.#inTurn(from, () => this.#files.rename(from, to));
+    return this.#runSerialized(from, () => this.#files.rename(from, to));
   }
 
   remove(path: string): Promise<void> {
-    return this.#inTurn(path, () => this.#files.remove(path));
+    return this.#runSerialized(path, () => this.#files.remove(path));
   }
 
   makeFolder(path: string, options?: { readonly private?: boolean }): Promise<void> {
@@ -123,23 +125,23 @@ export class EncryptedFiles implements Files {
   }
 
   /** Rewrites every file that does not have the current key. Stops early if `signal` aborts. */
-  async encryptAnew(signal: AbortSignal): Promise<void> {
+  async reencrypt(signal: AbortSignal): Promise<void> {
     for (let left = true; left && !signal.aborted; ) {
       const current = this.#keys.current;
       await Promise.all([...this.#open].filter(({ keyNumber }) => keyNumber !== current).map(({ closed }) => closed));
       left = false;
-      for (const name of await listEncryptable(this.#folder)) {
+      for (const name of await listEncryptable(this.#dataDir)) {
         if (signal.aborted) return;
-        if (await this.#inTurn(join(this.#folder, name), () => this.#convert(name))) left = true;
+        if (await this.#runSerialized(join(this.#dataDir, name), () => this.#convert(name))) left = true;
       }
     }
   }
 
   /** Deletes the agent's encrypted files. */
   async removeEncrypted(): Promise<void> {
-    for (const name of (await listEncryptable(this.#folder)).filter(isAgentFile)) {
-      const path = join(this.#folder, name);
-      if (keyNumberOf(await this.#files.readAt(path, 0, FILE_HEADER_BYTES)) !== 0) await this.remove(path);
+    for (const name of (await listEncryptable(this.#dataDir)).filter(isAgentFile)) {
+      const path = join(this.#dataDir, name);
+      if (readKeyNumber(await this.#files.readAt(path, 0, FILE_HEADER_BYTES)) !== 0) await this.remove(path);
     }
   }
 
@@ -160,9 +162,9 @@ export class EncryptedFiles implements Files {
     }
   }
 
-  /** Brings one file to the current key. Returns whether it was rewritten. */
+  /** Re-encrypts one file with the current key. Returns whether it was rewritten. */
   async #convert(name: string): Promise<boolean> {
-    const path = join(this.#folder, name);
+    const path = join(this.#dataDir, name);
     if ([...this.#open].some((file) => file.path === path)) return false;
     if (isLeftover(name)) {
       await this.#files.remove(path);
@@ -171,7 +173,7 @@ export class EncryptedFiles implements Files {
     const keyNumber = await this.#findKeyNumber(name);
     if (keyNumber === undefined || keyNumber === this.#keys.current) return false;
     if (isSetAside(name)) {
-      // It would either stay behind in plain text or become unreadable with the old key.
+      // It would either remain as plaintext or become unreadable once the old key is dropped.
       this.#logger.warn("Deleting damaged data that was set aside, because the encryption key changed", { file: path });
       await this.#files.remove(path);
       return false;
@@ -189,9 +191,9 @@ export class EncryptedFiles implements Files {
 
   /** Returns `undefined` for a file that is gone or belongs to the operator. */
   async #findKeyNumber(name: string): Promise<number | undefined> {
-    const path = join(this.#folder, name);
+    const path = join(this.#dataDir, name);
     try {
-      const keyNumber = keyNumberOf(await this.#files.readAt(path, 0, FILE_HEADER_BYTES));
+      const keyNumber = readKeyNumber(await this.#files.readAt(path, 0, FILE_HEADER_BYTES));
       return keyNumber !== 0 || isAgentFile(name) ? keyNumber : undefined;
     } catch (error) {
       if (isAgentFile(name) && (await this.#files.size(path)) !== undefined) throw error;
@@ -214,39 +216,39 @@ export class EncryptedFiles implements Files {
     await swapped;
   }
 
-  /** Creates a file, encrypted for the path that it is going to have. */
+  /** Creates a file whose encryption is bound to its final path. */
   async #newFile(path: string, finalPath: string): Promise<FileWriter> {
     const file = this.#keys.newFile();
     await this.#raiseFormatFor(finalPath);
     const writer = await this.#files.create(path);
     if (file === undefined) return writer;
     await writer.write(file.header);
-    return new EncryptingWriter(writer, (bytes, isLast) => file.seal(this.#placeOf(finalPath, isLast), bytes));
+    return new EncryptingWriter(writer, (bytes, isLast) => file.seal(this.#getLocation(finalPath, isLast), bytes));
   }
 
   /** Makes older builds refuse the directory before it holds a file that they cannot decrypt. */
   async #raiseFormatFor(path: string): Promise<void> {
-    if (this.#keys.current !== 0 && this.#isSecret(path) && !isKnownToFormat2(this.#nameOf(path))) await this.#format.update(ALL_FILES_FORMAT);
+    if (this.#keys.current !== 0 && this.#isSecret(path) && !isKnownToFormat2(this.#toRelativeName(path))) await this.#format.update(ALL_FILES_FORMAT);
   }
 
-  async #headerOf(path: string): Promise<Buffer | undefined> {
+  async #readHeader(path: string): Promise<Buffer | undefined> {
     if (this.#keys.isEmpty || !this.#isSecret(path)) return undefined;
     const header = await this.#files.readAt(path, 0, FILE_HEADER_BYTES);
-    return keyNumberOf(header) === 0 ? undefined : header;
+    return readKeyNumber(header) === 0 ? undefined : header;
   }
 
-  #encrypted(path: string, content: Uint8Array): Uint8Array {
+  #encrypt(path: string, content: Uint8Array): Uint8Array {
     const file = this.#isSecret(path) ? this.#keys.newFile() : undefined;
     if (file === undefined) return content;
     const parts = [file.header];
     let at = 0;
     for (; content.length - at >= FILE_BLOCK_BYTES; at += FILE_BLOCK_BYTES)
-      parts.push(file.seal(this.#placeOf(path, false), content.subarray(at, at + FILE_BLOCK_BYTES)));
-    parts.push(file.seal(this.#placeOf(path, true), content.subarray(at)));
+      parts.push(file.seal(this.#getLocation(path, false), content.subarray(at, at + FILE_BLOCK_BYTES)));
+    parts.push(file.seal(this.#getLocation(path, true), content.subarray(at)));
     return Buffer.concat(parts);
   }
 
-  /** Decrypts whole blocks, the first of which has the number `from`. */
+  /** Decrypts complete blocks, starting at block number `from`. */
   #decrypt(
     path: string,
     { header, storedBytes, from }: { readonly header: Buffer; readonly storedBytes: number; readonly from: number },
@@ -256,7 +258,7 @@ export class EncryptedFiles implements Files {
     for (let at = 0, number = from; at < stored.length; at += STORED_BLOCK_BYTES, number++) {
       const block = stored.subarray(at, at + STORED_BLOCK_BYTES);
       const isLast = FILE_HEADER_BYTES + number * STORED_BLOCK_BYTES + block.length === storedBytes;
-      const plain = this.#keys.openBlock(header, { place: this.#placeOf(path, isLast), number }, block);
+      const plain = this.#keys.openBlock(header, { place: this.#getLocation(path, isLast), number }, block);
       if (plain === undefined) throw new CorruptError(path, "it was changed after it was encrypted, or belongs to another place");
       parts.push(plain);
     }
@@ -264,27 +266,30 @@ export class EncryptedFiles implements Files {
   }
 
   #isSecret(path: string): boolean {
-    return isEncryptable(this.#nameOf(path));
+    return isEncryptable(this.#toRelativeName(path));
   }
 
-  /** A snapshot is written into a folder with a temporary name. */
-  #placeOf(path: string, isLast: boolean): string {
-    return `${this.#nameOf(path).replace("/tmp-", "/")}${isLast ? " end" : ""}`;
+  /**
+   * Returns a block's authenticated location. Strips the `tmp-` prefix of a snapshot directory that
+   * is still being written.
+   */
+  #getLocation(path: string, isLast: boolean): string {
+    return `${this.#toRelativeName(path).replace("/tmp-", "/")}${isLast ? " end" : ""}`;
   }
 
-  #nameOf(path: string): string {
-    const name = relative(this.#folder, path);
+  #toRelativeName(path: string): string {
+    const name = relative(this.#dataDir, path);
     return isAbsolute(name) || name.startsWith("..") ? "" : name.replaceAll("\\", "/");
   }
 
-  #inTurn<T>(path: string, work: () => Promise<T>): Promise<T> {
-    const name = this.#nameOf(path);
+  #runSerialized<T>(path: string, work: () => Promise<T>): Promise<T> {
+    const name = this.#toRelativeName(path);
     if (name === "") return work();
     const kind = name.startsWith(SNAPSHOTS) ? "snapshots" : "others";
-    const result = this.#turns[kind].then(work);
-    this.#turns[kind] = result.then(
+    const result = this.#queues[kind].then(work);
+    this.#queues[kind] = result.then(
       () => undefined,
-      () => undefined, // whoever asked for it hears of it
+      () => undefined, // the caller receives the error
     );
     return result;
   }

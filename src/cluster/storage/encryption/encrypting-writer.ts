@@ -1,7 +1,10 @@
 import type { FileWriter } from "../../../lib/platform/index.ts";
 import { FILE_BLOCK_BYTES } from "./data-keys.ts";
 
-/** Encrypts block by block. The last block is written when the file is closed, and synced if the others were. */
+/**
+ * Encrypts a file block by block. The final block is written on close, and synced if `sync` was
+ * ever called.
+ */
 export class EncryptingWriter implements FileWriter {
   readonly #writer: FileWriter;
   readonly #seal: (bytes: Uint8Array, isLast: boolean) => Buffer;
@@ -40,7 +43,7 @@ export class EncryptingWriter implements FileWriter {
   }
 }
 
-/** Tells when a file has been closed. */
+/** Wraps a writer to call `onClosed` when it is closed. */
 export class WatchedWriter implements FileWriter {
   readonly #writer: FileWriter;
   readonly #onClosed: () => void;

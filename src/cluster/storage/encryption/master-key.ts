@@ -3,13 +3,15 @@ import type { Files } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { decodeAsciiText } from "../../../lib/util/text-file.ts";
 
-/** The key that an operator holds. It encrypts data keys and nothing else. */
+/** The operator's key, which is used only to wrap data keys. */
 export type MasterKey = KeyObject;
 
 const KEY_BYTES = 32;
 const UNLOCK_PREFIX = "SWMKEY-1-";
 
-/** Reads a key as `kvorum keygen` prints it, or an unlock key of a swarm. `undefined`: it is neither. */
+/**
+ * Parses a `kvorum keygen` key or a swarm unlock key. Returns `undefined` if the text is neither.
+ */
 export function parseMasterKey(text: string): MasterKey | undefined {
   const base64 = text.startsWith(UNLOCK_PREFIX) ? text.slice(UNLOCK_PREFIX.length) : text;
   const bytes = /^[A-Za-z0-9+/]{43}=?$/.test(base64) ? Buffer.from(base64, "base64") : undefined;
@@ -17,7 +19,8 @@ export function parseMasterKey(text: string): MasterKey | undefined {
 }
 
 /**
- * The keys in a file, one a line: the first encrypts, the others may only open what they once encrypted. Rejects with `config`, and never shows a line.
+ * Reads a key file with one key per line. The first key is used for encryption, and the others only
+ * for decryption. Rejects with `config`; errors never include the file's contents.
  */
 export async function readMasterKeys(files: Pick<Files, "read">, path: string): Promise<readonly MasterKey[]> {
   const content = await files.read(path);

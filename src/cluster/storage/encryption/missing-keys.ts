@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import type { Files } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { containsEncryptedRecord, FILE_HEADER_BYTES, keyNumberOf } from "./data-keys.ts";
+import { containsEncryptedRecord, FILE_HEADER_BYTES, readKeyNumber } from "./data-keys.ts";
 import { isAgentFile, isSetAside, listEncryptable } from "./layout.ts";
 
 /**
@@ -20,7 +20,7 @@ export async function checkNothingEncrypted(files: Files, dataDir: string): Prom
 
 async function findEncryptedFile(files: Files, dataDir: string): Promise<string | undefined> {
   for (const name of await listEncryptable(dataDir)) {
-    if (isAgentFile(name) && !isSetAside(name) && keyNumberOf(await files.readAt(join(dataDir, name), 0, FILE_HEADER_BYTES)) !== 0) return name;
+    if (isAgentFile(name) && !isSetAside(name) && readKeyNumber(await files.readAt(join(dataDir, name), 0, FILE_HEADER_BYTES)) !== 0) return name;
   }
   // Opening LevelDB would rewrite its files. They are not compressed, so records appear verbatim.
   for (const name of await files.list(join(dataDir, "raft", "log"))) {

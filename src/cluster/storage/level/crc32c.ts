@@ -1,8 +1,10 @@
-/** The Castagnoli polynomial, bits reversed: the checksum in LevelDB's files (RFC 3720 §12.1). */
+/**
+ * The bit-reversed Castagnoli polynomial (RFC 3720 §12.1), which LevelDB uses for its checksums.
+ */
 const POLYNOMIAL = 0x82f6_3b78;
 const TABLE = makeTable();
 
-/** CRC-32C of the bytes, going on from `start`. */
+/** Computes the CRC-32C of the bytes, continuing from `start`. */
 export function crc32c(bytes: Uint8Array, start = 0): number {
   let crc = ~start;
   for (let at = 0; at < bytes.length; at++) {
@@ -11,7 +13,10 @@ export function crc32c(bytes: Uint8Array, start = 0): number {
   return ~crc >>> 0;
 }
 
-/** LevelDB stores checksums masked, since a checksum of data that hold checksums is weak: rotated right by 15, plus a constant. */
+/**
+ * Masks a checksum as LevelDB does (rotate right by 15, add a constant), because a CRC over data
+ * with embedded CRCs is weak.
+ */
 export function maskedCrc32c(crc: number): number {
   return (((crc >>> 15) | (crc << 17)) + 0xa282_ead8) >>> 0;
 }

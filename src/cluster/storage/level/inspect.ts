@@ -4,60 +4,69 @@ import { messageOf } from "../../../lib/util/errors.ts";
 import { CorruptError } from "../errors.ts";
 import { recordStartsAfter, scanLogFile } from "./log-file.ts";
 import { type Manifest, readManifest } from "./manifest.ts";
-import { faultOfTable } from "./table-file.ts";
+import { verifyTable } from "./table-file.ts";
 
-/** A write-ahead log whose last record is not whole. */
+/** A write-ahead log whose last record is incomplete. */
 export interface TornLog {
   readonly path: string;
   readonly brokenAt: number;
   readonly sizeBytes: number;
 }
 
-export interface LevelCondition {
-  /** Nothing was ever stored here. */
+export interface LevelDbStatus {
+  /** Whether the database has never been written. */
   readonly isNew: boolean;
   readonly torn: TornLog | undefined;
-  /** The manifest's path when its end is not whole: LevelDB decides whether it can do without. */
+  /**
+   * The manifest's path if its last record is incomplete. LevelDB decides whether that is fatal.
+   */
   readonly tornManifest: string | undefined;
 }
 
-/** Furthest that a batch's number may lie ahead to be believed: larger than any batch has operations. */
+/**
+ * Maximum plausible gap between batch sequence numbers. It exceeds the number of operations in any
+ * batch.
+ */
 const MAX_SEQUENCE_STEP = 1 << 24;
 
 /**
- * Looks at LevelDB's files before LevelDB does, changing nothing: LevelDB itself skips what is damaged in its write-ahead
- * log, goes on behind it, and deletes the evidence. Rejects with code `corrupt` for everything but a torn end of the newest log.
+ * Checks LevelDB's files read-only before they are opened, because LevelDB silently skips damaged
+ * write-ahead log records and then deletes the log. Rejects with `corrupt` for any damage except a
+ * torn tail in the newest log.
  */
-export async function inspectLevel(files: Files, folder: string): Promise<LevelCondition> {
-  const names = await files.list(folder);
-  const current = await files.read(join(folder, "CURRENT"));
+export async function inspectLevel(files: Files, directory: string): Promise<LevelDbStatus> {
+  const names = await files.list(directory);
+  const current = await files.read(join(directory, "CURRENT"));
   if (current === undefined) {
     const table = names.find((name) => /\.(ldb|sst|log)$/.test(name));
-    if (table !== undefined) throw new CorruptError(join(folder, "CURRENT"), `it is missing while "${table}" is there`);
+    if (table !== undefined) throw new CorruptError(join(directory, "CURRENT"), `it is missing while "${table}" is there`);
     return { isNew: true, torn: undefined, tornManifest: undefined };
   }
-  const manifestPath = join(folder, manifestName(folder, current));
+  const manifestPath = join(directory, manifestName(directory, current));
   const manifest = await inspectManifest(files, manifestPath);
-  for (const [number, sizeBytes] of manifest.tables) await checkTableSize(files, folder, { number, sizeBytes });
-  const torn = await inspectLogs(files, folder, { names, logNumber: manifest.logNumber });
+  for (const [number, sizeBytes] of manifest.tables) await checkTableSize(files, directory, { number, sizeBytes });
+  const torn = await inspectLogs(files, directory, { names, logNumber: manifest.logNumber });
   return { isNew: false, torn, tornManifest: manifest.isWhole ? undefined : manifestPath };
 }
 
-/** The path and fault of the first table that is damaged, if one is: reads every table whole. For explaining what was found already. */
-export async function findDamagedTable(files: Files, folder: string): Promise<{ readonly path: string; readonly fault: string } | undefined> {
-  for (const name of await files.list(folder)) {
+/**
+ * Returns the first damaged table and its problem, if any. Reads every table in full, so use it
+ * only to diagnose known corruption.
+ */
+export async function findDamagedTable(files: Files, directory: string): Promise<{ readonly path: string; readonly fault: string } | undefined> {
+  for (const name of await files.list(directory)) {
     if (!/\.(ldb|sst)$/.test(name)) continue;
-    const path = join(folder, name);
+    const path = join(directory, name);
     const content = await files.read(path);
-    const fault = content === undefined ? undefined : faultOfTable(content);
+    const fault = content === undefined ? undefined : verifyTable(content);
     if (fault !== undefined) return { path, fault };
   }
   return undefined;
 }
 
-function manifestName(folder: string, current: Buffer): string {
+function manifestName(directory: string, current: Buffer): string {
   const name = current.toString("latin1").trimEnd();
-  if (!/^MANIFEST-\d+$/.test(name)) throw new CorruptError(join(folder, "CURRENT"), "it does not name a manifest");
+  if (!/^MANIFEST-\d+$/.test(name)) throw new CorruptError(join(directory, "CURRENT"), "it does not name a manifest");
   return name;
 }
 
@@ -76,8 +85,8 @@ async function inspectManifest(files: Files, path: string): Promise<Manifest & {
   }
 }
 
-async function checkTableSize(files: Files, folder: string, table: { readonly number: number; readonly sizeBytes: number }): Promise<void> {
-  const path = join(folder, `${String(table.number).padStart(6, "0")}.ldb`);
+async function checkTableSize(files: Files, directory: string, table: { readonly number: number; readonly sizeBytes: number }): Promise<void> {
+  const path = join(directory, `${String(table.number).padStart(6, "0")}.ldb`);
   const sizeBytes = await files.size(path);
   if (sizeBytes === table.sizeBytes) return;
   throw new CorruptError(path, sizeBytes === undefined ? "it is missing" : `it has ${sizeBytes} bytes in place of ${table.sizeBytes}`);
@@ -85,29 +94,32 @@ async function checkTableSize(files: Files, folder: string, table: { readonly nu
 
 async function inspectLogs(
   files: Files,
-  folder: string,
+  directory: string,
   from: { readonly names: readonly string[]; readonly logNumber: number },
 ): Promise<TornLog | undefined> {
   const numbers = from.names.flatMap((name) => /^(\d+)\.log$/.exec(name)?.[1] ?? []).map(Number);
   const live = numbers.filter((number) => number >= from.logNumber).sort((a, b) => a - b);
-  if (from.logNumber > 0 && !live.includes(from.logNumber)) throw new CorruptError(logPath(folder, from.logNumber), "it is missing");
+  if (from.logNumber > 0 && !live.includes(from.logNumber)) throw new CorruptError(logPath(directory, from.logNumber), "it is missing");
   let torn: TornLog | undefined;
   let sequence = 0;
   for (const number of live) {
-    const path = logPath(folder, number);
+    const path = logPath(directory, number);
     const content = (await files.read(path)) ?? Buffer.alloc(0);
     if (torn !== undefined) throw new CorruptError(torn.path, `the record at byte ${torn.brokenAt} is damaged, and later ones are in "${path}"`);
     const scan = scanLogFile(content);
-    for (const record of scan.records) sequence = Math.max(sequence, endOfBatch(record));
+    for (const record of scan.records) sequence = Math.max(sequence, getLastSequence(record));
     if (scan.brokenAt === undefined) continue;
-    refuseDamageInTheMiddle(path, content, { brokenAt: scan.brokenAt, sequence });
+    rejectMidLogCorruption(path, content, { brokenAt: scan.brokenAt, sequence });
     torn = { path, brokenAt: scan.brokenAt, sizeBytes: content.length };
   }
   return torn;
 }
 
-/** A later batch was begun only after the earlier one had been synced: if one follows, the broken record had been whole. */
-function refuseDamageInTheMiddle(path: string, content: Buffer, broken: { readonly brokenAt: number; readonly sequence: number }): void {
+/**
+ * Throws if a later batch follows the damaged record. A batch starts only after the previous one is
+ * synced, so the damage cannot be a torn write.
+ */
+function rejectMidLogCorruption(path: string, content: Buffer, broken: { readonly brokenAt: number; readonly sequence: number }): void {
   for (const start of recordStartsAfter(content, broken.brokenAt)) {
     const first = start.length >= 12 ? Number(start.readBigUInt64LE(0)) : 0;
     const isLater = first > broken.sequence && (broken.sequence === 0 || first < broken.sequence + MAX_SEQUENCE_STEP);
@@ -115,11 +127,14 @@ function refuseDamageInTheMiddle(path: string, content: Buffer, broken: { readon
   }
 }
 
-/** The number of a batch's last operation: LevelDB begins each batch with its first one's number u64 and their count u32. */
-function endOfBatch(record: Buffer): number {
+/**
+ * Returns the sequence number of a batch's last operation. A batch starts with its first sequence
+ * number (u64) and its operation count (u32).
+ */
+function getLastSequence(record: Buffer): number {
   return record.length < 12 ? 0 : Number(record.readBigUInt64LE(0)) + record.readUInt32LE(8) - 1;
 }
 
-function logPath(folder: string, number: number): string {
-  return join(folder, `${String(number).padStart(6, "0")}.log`);
+function logPath(directory: string, number: number): string {
+  return join(directory, `${String(number).padStart(6, "0")}.log`);
 }

@@ -1,23 +1,24 @@
 import { crc32c, maskedCrc32c } from "./crc32c.ts";
 
 /*
- * LevelDB's log format (its doc/log_format.md): blocks of 32 KiB; in them records of checksum u32, length u16, type u8 and
- * data; a record that does not fit is cut into first, middle and last. A block's last bytes are left when no header fits.
+ * LevelDB's log format (doc/log_format.md) consists of 32 KiB blocks. Each record has a checksum
+ * (u32), length (u16), type (u8) and data. A record that does not fit is split into first, middle
+ * and last fragments. A block's trailing bytes are unused if no header fits.
  */
 const BLOCK_BYTES = 32 * 1024;
 const HEADER_BYTES = 7;
 const FULL = 1;
 const FIRST = 2;
-const LAST = 4; // 3 is a middle part
+const LAST = 4; // 3 is a middle fragment
 
 export interface LogFileScan {
-  /** The whole records before the damage, or all. */
+  /** The intact records before the first damaged one. */
   readonly records: readonly Buffer[];
-  /** Where the first record begins that is not whole, bytes from the start of the file; `undefined` when all are. */
+  /** Byte offset of the first damaged record, or `undefined` if there is none. */
   readonly brokenAt: number | undefined;
 }
 
-/** Reads a log of LevelDB (write-ahead log or manifest) up to its first broken record. */
+/** Reads a LevelDB write-ahead log or manifest up to its first damaged record. */
 export function scanLogFile(file: Buffer): LogFileScan {
   const records: Buffer[] = [];
   let parts: Buffer[] = [];
@@ -42,7 +43,10 @@ export function scanLogFile(file: Buffer): LogFileScan {
   return { records, brokenAt: parts.length > 0 ? recordAt : undefined };
 }
 
-/** The data of some record that begins behind `from` and is whole as far as its first fragment goes; looks at every offset. */
+/**
+ * Yields the first fragment of every valid record that starts after `from`, scanning each byte
+ * offset.
+ */
 export function* recordStartsAfter(file: Buffer, from: number): Generator<Buffer> {
   for (let at = from + 1; at + HEADER_BYTES <= file.length; at++) {
     const type = file[at + 6];

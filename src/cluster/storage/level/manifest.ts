@@ -1,17 +1,17 @@
 import { VarintReader } from "./varint.ts";
 
-/** What a manifest says of LevelDB's other files. */
+/** The live files that a LevelDB manifest lists. */
 export interface Manifest {
-  /** Write-ahead logs with this number or above count; 0 before LevelDB was opened for the first time. */
+  /** The lowest live write-ahead log number, or 0 before LevelDB's first open. */
   readonly logNumber: number;
   /** Tables in use: number → size in bytes. */
   readonly tables: ReadonlyMap<number, number>;
 }
 
-/** The kinds of fields in a manifest's records; LevelDB fixes the numbers (its db/version_edit.cc). */
+/** The field tags of manifest records, as defined in LevelDB's db/version_edit.cc. */
 const TAG = { comparator: 1, logNumber: 2, nextFile: 3, lastSequence: 4, compactPointer: 5, deletedFile: 6, newFile: 7, previousLog: 9 } as const;
 
-/** Follows all changes in a manifest. Throws a plain `Error` that says what it stumbled on. */
+/** Replays the edits in a manifest. Throws a plain `Error` if a record is malformed. */
 export function readManifest(records: readonly Buffer[]): Manifest {
   const tables = new Map<number, number>();
   let logNumber = 0;

@@ -10,8 +10,11 @@ const TRAILER_BYTES = 5;
 const MAGIC_LOW = 0x8b80_fb57;
 const MAGIC_HIGH = 0xdb47_7524;
 
-/** Verifies every block of a table. Gives what is wrong with it, `undefined` when nothing is. */
-export function faultOfTable(file: Buffer): string | undefined {
+/**
+ * Verifies every block of a table. Returns a description of the damage, or `undefined` if it is
+ * intact.
+ */
+export function verifyTable(file: Buffer): string | undefined {
   if (file.length < FOOTER_BYTES) return "it is cut off";
   const footer = file.subarray(file.length - FOOTER_BYTES);
   if (footer.readUInt32LE(40) !== MAGIC_LOW || footer.readUInt32LE(44) !== MAGIC_HIGH) return "its end is damaged";
@@ -33,13 +36,13 @@ function readBlock(file: Buffer, offset: number, size: number): Buffer {
   return checked.subarray(0, size);
 }
 
-/** The values of an index block: offset and size of a data block each. Keys are of no interest here. */
+/** Yields the offset and size of each data block listed in an index block, skipping the keys. */
 function* blockHandles(block: Buffer): Generator<readonly [number, number]> {
   const restarts = block.readUInt32LE(block.length - 4);
   const entries = block.subarray(0, block.length - 4 - 4 * restarts);
   const reader = new VarintReader(entries);
   while (!reader.ended) {
-    reader.number(); // bytes shared with the key before
+    reader.number(); // bytes shared with the previous key
     const keyBytes = reader.number();
     const valueBytes = reader.number();
     reader.bytes(keyBytes);

@@ -1,4 +1,4 @@
-/** Reads LevelDB's little-endian base-128 numbers one after the other. */
+/** Reads a sequence of LevelDB varints (little-endian base 128). */
 export class VarintReader {
   readonly #bytes: Buffer;
   #at: number;
@@ -16,7 +16,7 @@ export class VarintReader {
     return this.#at >= this.#bytes.length;
   }
 
-  /** Throws a plain `Error` at the end of the bytes, and above 2^53. */
+  /** Reads a varint. Throws a plain `Error` if it is truncated or exceeds 2^53. */
   number(): number {
     let value = 0;
     for (let factor = 1; ; factor *= 128) {
@@ -33,7 +33,7 @@ export class VarintReader {
     return this.#bytes.subarray(this.#at - length, this.#at);
   }
 
-  /** Bytes with their length before them. */
+  /** Reads a length-prefixed byte string. */
   text(): Buffer {
     return this.bytes(this.number());
   }

@@ -1,15 +1,15 @@
 import type { AccessPort } from "../../../api/consul/index.ts";
 import { type Clock, pause } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { ALLOW_ALL, type Authorizer, createAuthorizerFromGrants, createAuthorizer, DENY_ALL, withDenialDetail } from "../../../model/acl/index.ts";
+import { ALLOW_ALL, type Authorizer, createAuthorizer, createAuthorizerFromGrants, DENY_ALL, withDenialDetail } from "../../../model/acl/index.ts";
 import type { Backend } from "../../../model/index.ts";
 import type { AccessConfig } from "../../config/index.ts";
-import { MAX_KNOWN_TOKENS, OWN_TOKEN_WAIT_MS } from "../limits.ts";
+import { MAX_CACHED_TOKENS, OWN_TOKEN_WAIT_MS } from "../limits.ts";
 import type { HostAccess } from "../options.ts";
-import type { KeptTokens } from "./kept-tokens.ts";
-import type { OwnTokens } from "./tokens.ts";
+import type { TokenFile } from "./token-file.ts";
+import type { AgentTokenStore } from "./tokens.ts";
 
-interface Known {
+interface CachedToken {
   readonly at: number;
   readonly expiresAt: number | undefined;
   readonly may: Authorizer;
@@ -17,27 +17,34 @@ interface Known {
 
 export interface AgentAccessOptions {
   readonly config: AccessConfig;
-  readonly tokens: OwnTokens;
-  readonly kept: KeptTokens;
+  readonly tokens: AgentTokenStore;
+  readonly kept: TokenFile;
   readonly backend: Backend;
   readonly clock: Clock;
   readonly datacenter: string;
   readonly nodeName: string;
-  /** Servers have the tokens themselves, and never go by what they knew before. */
+  /** Servers resolve tokens from their own state on every request instead of using the cache. */
   readonly isServer: boolean;
 }
 
-/** What tokens may do at this agent: as the servers say, kept for a while, and by the down policy when none can be reached. */
+/**
+ * Resolves ACL tokens for this agent. Caches the servers' responses and applies the down policy
+ * when no server is reachable.
+ */
 export class AgentAccess implements AccessPort, HostAccess {
-  readonly #with: AgentAccessOptions;
-  readonly #known = new Map<string, Known>();
+  readonly #options: AgentAccessOptions;
+  readonly #cache = new Map<string, CachedToken>();
   readonly #master: Authorizer;
-  /** Of the agent's own token while no server says what it may do: containers of the node are there without a cluster too, unless they need a rule. */
-  readonly #unknownOwn: Authorizer;
+  /**
+   * Authorizer for the agent's own token while it cannot be resolved. Local containers stay
+   * accessible without a cluster, unless the host policy is enabled.
+   */
+  readonly #ownTokenFallback: Authorizer;
 
   constructor(options: AgentAccessOptions) {
-    this.#with = options;
-    // Consul docs, `acl.tokens.agent_master`: the agent itself, and to see all nodes.
+    this.#options = options;
+    // As in Consul, `acl.tokens.agent_master` grants write access to this agent and read access to
+    // all nodes.
     this.#master = createAuthorizer(
       [
         {
@@ -51,102 +58,105 @@ export class AgentAccess implements AccessPort, HostAccess {
       "deny",
       { needsHost: options.config.enableHostPolicy },
     );
-    this.#unknownOwn = createAuthorizer([], "deny", { needsHost: options.config.enableHostPolicy });
+    this.#ownTokenFallback = createAuthorizer([], "deny", { needsHost: options.config.enableHostPolicy });
   }
 
-  async authorizer(given: string): Promise<Authorizer> {
-    const { tokens, config, clock, isServer } = this.#with;
-    const token = given || tokens.forRequests;
+  async authorizer(requestToken: string): Promise<Authorizer> {
+    const { tokens, config, clock, isServer } = this.#options;
+    const token = requestToken || tokens.forRequests;
     if (tokens.isMaster(token)) return this.#master;
-    const known = this.#known.get(token);
-    if (known !== undefined && !isServer && clock.now() - known.at < config.tokenTtlMs && !this.#isExpired(known)) return known.may;
+    const cached = this.#cache.get(token);
+    if (cached !== undefined && !isServer && clock.now() - cached.at < config.tokenTtlMs && !this.#isExpired(cached)) return cached.may;
     try {
-      return await this.#ask(token);
+      return await this.#resolveToken(token);
     } catch (error) {
       if (error instanceof KvorumError && error.code === "permission-denied") {
-        this.#known.delete(token);
+        this.#cache.delete(token);
         throw error;
       }
-      return this.#whenDown(known, tokens.isOwn(token) ? this.#unknownOwn : DENY_ALL);
+      return this.#applyDownPolicy(cached, tokens.isOwn(token) ? this.#ownTokenFallback : DENY_ALL);
     }
   }
 
-  async checkHost(given: string, access: "read" | "write"): Promise<void> {
-    const may = given === "" ? await this.#own() : await this.authorizer(given);
-    withDenialDetail(may, () => {
-      if (!may.allowsGlobal("host", access)) throw new KvorumError("permission-denied", "Permission denied");
+  async checkHost(requestToken: string, access: "read" | "write"): Promise<void> {
+    const authz = requestToken === "" ? await this.#resolveOwnToken() : await this.authorizer(requestToken);
+    withDenialDetail(authz, () => {
+      if (!authz.allowsGlobal("host", access)) throw new KvorumError("permission-denied", "Permission denied");
     });
   }
 
-  async checkSwarm(given: string, action: "events" | "membership"): Promise<void> {
-    const may = given === "" ? await this.#own() : await this.authorizer(given);
+  async checkSwarm(requestToken: string, action: "events" | "membership"): Promise<void> {
+    const authz = requestToken === "" ? await this.#resolveOwnToken() : await this.authorizer(requestToken);
     // A worker's own token has only a node identity, and `docker swarm leave` has to work for whoever controls its engine.
-    const managesNode = (given === "" && may.allowsGlobal("host", "write")) || may.allows("agent", this.#with.nodeName, "write");
-    withDenialDetail(may, () => {
-      const isAllowed = action === "events" ? may.allowsGlobal("operator", "read") : managesNode || may.allowsGlobal("operator", "write");
+    const managesNode = (requestToken === "" && authz.allowsGlobal("host", "write")) || authz.allows("agent", this.#options.nodeName, "write");
+    withDenialDetail(authz, () => {
+      const isAllowed = action === "events" ? authz.allowsGlobal("operator", "read") : managesNode || authz.allowsGlobal("operator", "write");
       if (!isAllowed) throw new KvorumError("permission-denied", "Permission denied");
     });
   }
 
-  async accessorId(given: string): Promise<string> {
+  async accessorId(requestToken: string): Promise<string> {
     try {
-      return (given === "" ? await this.#own() : await this.authorizer(given)).accessorId;
+      return (requestToken === "" ? await this.#resolveOwnToken() : await this.authorizer(requestToken)).accessorId;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       return "";
     }
   }
 
-  /** The containers of a node are there while no server can be asked what its agent may do, and when the cluster has forgotten the agent. */
-  async #own(): Promise<Authorizer> {
-    const { tokens, clock } = this.#with;
+  /**
+   * Resolves the agent's own token. Uses a fallback if no server responds in time or the cluster no
+   * longer knows the token, so that local containers stay accessible.
+   */
+  async #resolveOwnToken(): Promise<Authorizer> {
+    const { tokens, clock } = this.#options;
     const token = tokens.forRequests || tokens.forAgent;
-    const known = this.#known.get(token);
+    const cached = this.#cache.get(token);
     const answered = new AbortController();
     try {
-      const late = pause(clock, OWN_TOKEN_WAIT_MS, answered.signal).then(() => this.#whenDown(known, this.#unknownOwn));
-      return await Promise.race([this.authorizer(token), late]);
+      const timeout = pause(clock, OWN_TOKEN_WAIT_MS, answered.signal).then(() => this.#applyDownPolicy(cached, this.#ownTokenFallback));
+      return await Promise.race([this.authorizer(token), timeout]);
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      return this.#unknownOwn;
+      return this.#ownTokenFallback;
     } finally {
       answered.abort();
     }
   }
 
   async setToken(name: string, token: string): Promise<void> {
-    const { tokens, kept } = this.#with;
-    const which = NAMES[name];
-    if (which === undefined) throw new KvorumError("not-found", `Token ${JSON.stringify(name)} is unknown`);
-    tokens.set({ [which]: token });
+    const { tokens, kept } = this.#options;
+    const field = TOKEN_NAMES[name];
+    if (field === undefined) throw new KvorumError("not-found", `Token ${JSON.stringify(name)} is unknown`);
+    tokens.set({ [field]: token });
     await kept.save(tokens.all);
   }
 
-  async #ask(token: string): Promise<Authorizer> {
-    const { backend, datacenter, clock, config, isServer } = this.#with;
+  async #resolveToken(token: string): Promise<Authorizer> {
+    const { backend, datacenter, clock, config, isServer } = this.#options;
     const consistency = isServer ? "stale" : "default";
     const options = { datacenter: "", token, consistency, maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" } as const;
     const { value } = await backend.call("Acl.Resolve", { datacenter, options });
-    if (this.#known.size >= MAX_KNOWN_TOKENS) this.#known.clear();
-    const may = createAuthorizerFromGrants(value, config.defaultPolicy, { needsHost: config.enableHostPolicy });
-    this.#known.set(token, { at: clock.now(), expiresAt: value.expiresAt, may });
-    return may;
+    if (this.#cache.size >= MAX_CACHED_TOKENS) this.#cache.clear();
+    const authz = createAuthorizerFromGrants(value, config.defaultPolicy, { needsHost: config.enableHostPolicy });
+    this.#cache.set(token, { at: clock.now(), expiresAt: value.expiresAt, may: authz });
+    return authz;
   }
 
-  #whenDown(known: Known | undefined, unknown: Authorizer): Authorizer {
-    const { downPolicy } = this.#with.config;
+  #applyDownPolicy(cached: CachedToken | undefined, unknown: Authorizer): Authorizer {
+    const { downPolicy } = this.#options.config;
     if (downPolicy === "allow") return ALLOW_ALL;
-    if (known === undefined) return unknown;
-    return downPolicy === "deny" || this.#isExpired(known) ? DENY_ALL : known.may;
+    if (cached === undefined) return unknown;
+    return downPolicy === "deny" || this.#isExpired(cached) ? DENY_ALL : cached.may;
   }
 
-  #isExpired({ expiresAt }: Known): boolean {
-    return expiresAt !== undefined && expiresAt <= this.#with.clock.wall();
+  #isExpired({ expiresAt }: CachedToken): boolean {
+    return expiresAt !== undefined && expiresAt <= this.#options.clock.wall();
   }
 }
 
-/** Consul api-docs, `agent/token`, with the names that they had before 1.4. */
-const NAMES: Readonly<Record<string, "default" | "agent" | "agentMaster" | "replication">> = {
+/** The token names of Consul's `agent/token` API, including those from before 1.4. */
+const TOKEN_NAMES: Readonly<Record<string, "default" | "agent" | "agentMaster" | "replication">> = {
   default: "default",
   acl_token: "default",
   agent: "agent",

@@ -13,7 +13,7 @@ export function buildCallerPolicy({ config, swarmState }: NodeOptions, backend: 
   const localCluster = (): ClusterRow | undefined => state?.swarm.cluster().value;
   let lastKnown: boolean | undefined;
   return {
-    ownNames: ownNamesOf(config).map(normalizeName),
+    ownNames: getOwnHostNames(config).map(normalizeName),
     allowedHosts: config.http.allowedHosts.map(normalizeName),
     corsOrigin: corsHeader?.[1] ?? "",
     adminNetworks: parseCidrs(config.http.allowAdminFrom),
@@ -30,7 +30,7 @@ export function buildCallerPolicy({ config, swarmState }: NodeOptions, backend: 
 }
 
 /** Returns the names that lead to this agent and that no outside party can register. */
-function ownNamesOf({ nodeName, dns }: RuntimeConfig): readonly string[] {
+function getOwnHostNames({ nodeName, dns }: RuntimeConfig): readonly string[] {
   const machine = hostname();
   const [shortName = machine] = machine.split(".");
   const domains = [dns.domain, dns.altDomain].filter((domain) => domain !== "");

@@ -3,43 +3,43 @@ import type { Backend } from "../../../model/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { NodePlatform } from "../options.ts";
 import { AgentAccess } from "./agent-access.ts";
-import { KeptTokens } from "./kept-tokens.ts";
-import { tokened, withToken } from "./tokened.ts";
-import type { OwnTokens } from "./tokens.ts";
+import { applyDefaultToken, withToken } from "./default-token.ts";
+import { TokenFile } from "./token-file.ts";
+import type { AgentTokenStore } from "./tokens.ts";
 
-/** The ways to the servers that an agent with access control has: each shows a token where a request brings none. */
+/** The backends of an agent with ACLs. Each one adds a default token to requests that have none. */
 export interface GuardedBackends {
-  /** For what the agent does by itself. */
+  /** For the agent's own operations. */
   readonly own: Backend;
-  /** For requests by HTTP and DNS. */
+  /** For HTTP and DNS requests. */
   readonly asked: Backend;
-  /** `undefined` where access control is off. */
+  /** `undefined` if ACLs are disabled. */
   readonly access: AgentAccess | undefined;
   guardReads(reads: LocalReads): LocalReads;
 }
 
-export interface AccessParts {
+export interface AccessDeps {
   readonly backend: Backend;
-  readonly tokens: OwnTokens;
+  readonly tokens: AgentTokenStore;
   readonly config: RuntimeConfig;
   readonly platform: NodePlatform;
 }
 
-export async function openAccess({ backend, tokens, config, platform }: AccessParts): Promise<GuardedBackends> {
+export async function openAccess({ backend, tokens, config, platform }: AccessDeps): Promise<GuardedBackends> {
   const { access, datacenter, nodeName, server, dataDir } = config;
   if (!access.enabled) return { own: backend, asked: backend, access: undefined, guardReads: (reads) => reads };
-  const kept = new KeptTokens({ files: platform.files, folder: dataDir, isOn: access.persistTokens });
-  // What the configuration says counts before what was set in an earlier life.
-  const before = Object.entries(await kept.load()).filter(([name]) => tokens.all[name as keyof typeof tokens.all] === "");
-  tokens.set(Object.fromEntries(before));
+  const kept = new TokenFile({ files: platform.files, folder: dataDir, isOn: access.persistTokens });
+  // Configured tokens take precedence over those persisted by a previous run.
+  const persisted = Object.entries(await kept.load()).filter(([name]) => tokens.all[name as keyof typeof tokens.all] === "");
+  tokens.set(Object.fromEntries(persisted));
   const asked = withToken(backend, () => tokens.forRequests);
   return {
     own: withToken(backend, () => tokens.forAgent),
     asked,
     access: new AgentAccess({ config: access, tokens, kept, backend, clock: platform.clock, datacenter, nodeName, isServer: server }),
     guardReads: ({ read, execute, contact }) => ({
-      read: (method, request) => read(method, tokened(request, tokens.forRequests)),
-      execute: (request) => execute(tokened(request, tokens.forRequests)),
+      read: (method, request) => read(method, applyDefaultToken(request, tokens.forRequests)),
+      execute: (request) => execute(applyDefaultToken(request, tokens.forRequests)),
       contact,
       isGuarded: true,
     }),

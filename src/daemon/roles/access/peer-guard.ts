@@ -30,7 +30,7 @@ export function guardPeers(rpc: Rpc, options: PeerGuardOptions): Disposable {
     const watch = new WatchSet();
     const removed = swarm.cluster(watch).value?.removedAgents;
     subscription = watch.wait(disconnectRemoved);
-    if (removed !== known) rpc.disconnect((peer) => guard.revocationOf(peer) === "revoked", REMOVED);
+    if (removed !== known) rpc.disconnect((peer) => guard.getRevocation(peer) === "revoked", REMOVED);
     known = removed;
   };
   disconnectRemoved();
@@ -46,13 +46,13 @@ class SwarmPeerGuard implements PeerGuard {
 
   /** A removed worker may still connect, but only to learn of its removal and stop its tasks. */
   reject(peer: RpcPeer): string | undefined {
-    return peer.hello.purpose !== "client" && this.revocationOf(peer) === "revoked" ? REMOVED : undefined;
+    return peer.hello.purpose !== "client" && this.getRevocation(peer) === "revoked" ? REMOVED : undefined;
   }
 
   restrict(backend: Backend, peer: RpcPeer): Backend {
     return {
       call: (method, request, onCancel) => {
-        const notice = this.revocationOf(peer) === "revoked" ? this.#removalNotice(method) : undefined;
+        const notice = this.getRevocation(peer) === "revoked" ? this.#removalNotice(method) : undefined;
         if (notice !== undefined) return notice as ResponseOf<typeof method>;
         // The leader rejects the admission of a removed node itself, and its state is current.
         if (method !== "Swarm.Admit") this.#rejectRemoved(peer);
@@ -69,7 +69,7 @@ class SwarmPeerGuard implements PeerGuard {
    * is `reissued`: the node has joined again, and this server has not applied that yet. Such a
    * manager must be accepted, because it may be the leader that this server has to catch up with.
    */
-  revocationOf({ certificate }: RpcPeer): "revoked" | "reissued" | undefined {
+  getRevocation({ certificate }: RpcPeer): "revoked" | "reissued" | undefined {
     if (certificate === undefined || !this.#options.usesSwarmCertificates()) return undefined;
     const removedAt = this.#cluster?.removedAgents?.[certificate.name];
     if (typeof removedAt !== "number") return undefined;
@@ -81,7 +81,7 @@ class SwarmPeerGuard implements PeerGuard {
   }
 
   #rejectRemoved(peer: RpcPeer): void {
-    const revocation = this.revocationOf(peer);
+    const revocation = this.getRevocation(peer);
     if (revocation !== undefined) throw new KvorumError(revocation === "revoked" ? "permission-denied" : "unavailable", REMOVED);
   }
 

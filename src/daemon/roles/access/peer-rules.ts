@@ -2,9 +2,9 @@ import { type EngineRequest, type MethodName, REMOTE_EXEC_EVENT, type RequestOf,
 
 /** What a server requires of a worker that calls a method. ACLs apply in addition. */
 export type PeerRule =
-  /** Nothing: applications on every node use the method. */
+  /** No requirement, because applications on every node use the method. */
   | { readonly kind: "open" }
-  /** In a restricted swarm, ACLs that deny by default, so that a token decides. */
+  /** In a restricted swarm, allowed only with default-deny ACLs, so that the token decides. */
   | { readonly kind: "admin" }
   /** A restricted swarm always rejects the call, because the method checks no token. */
   | { readonly kind: "managers" }
@@ -17,7 +17,10 @@ const open = (): PeerRule => ({ kind: "open" });
 export const admin = (): PeerRule => ({ kind: "admin" });
 const managers = (): PeerRule => ({ kind: "managers" });
 const ownNode = ({ nodeId }: { readonly nodeId: string }): PeerRule => ({ kind: "node", nodeId, allowsUnknown: false });
-/** For methods that respond to an unknown node with nothing, from which it learns of its removal. */
+/**
+ * The rule for methods that return an empty result for an unknown node, which tells the node that
+ * it was removed.
+ */
 const ownOrUnknownNode = ({ nodeId }: { readonly nodeId: string }): PeerRule => ({ kind: "node", nodeId, allowsUnknown: true });
 
 /** The rule for every method. A method without an entry does not compile. */

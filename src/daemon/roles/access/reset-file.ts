@@ -1,9 +1,12 @@
 import type { Files } from "../../../lib/platform/index.ts";
 import { decodeText } from "../../../lib/util/text-file.ts";
 
-/** Consul docs, reset of the ACL system: this file in the data directory of the leader names the index with which bootstrapping is allowed once more. */
-export function resetFile(files: Files, folder: string): { read(): Promise<number | undefined>; remove(): Promise<void> } {
-  const path = `${folder}/acl-bootstrap-reset`;
+/**
+ * Accesses the ACL bootstrap reset file in the leader's data directory. As in Consul, it contains
+ * the reset index that allows one more bootstrap.
+ */
+export function openAclResetFile(files: Files, dataDir: string): { read(): Promise<number | undefined>; remove(): Promise<void> } {
+  const path = `${dataDir}/acl-bootstrap-reset`;
   return {
     async read() {
       const text = decodeText((await files.read(path)) ?? Buffer.alloc(0), path).trim();

@@ -1,7 +1,7 @@
 import type { AgentTokens } from "../../config/index.ts";
 
-/** The agent's own tokens, which may be changed while it runs. */
-export class OwnTokens {
+/** The agent's own ACL tokens, which can be changed at runtime. */
+export class AgentTokenStore {
   #tokens: AgentTokens;
   readonly #listeners = new Set<() => void>();
 
@@ -9,12 +9,12 @@ export class OwnTokens {
     this.#tokens = tokens;
   }
 
-  /** Of requests that carry none. */
+  /** The token for requests that have none. */
   get forRequests(): string {
     return this.#tokens.default;
   }
 
-  /** For what the agent does by itself. */
+  /** The token for the agent's own operations. */
   get forAgent(): string {
     return this.#tokens.agent || this.#tokens.default;
   }
@@ -23,12 +23,15 @@ export class OwnTokens {
     return this.#tokens;
   }
 
-  /** Whether it is good for this agent alone, also while no server can be reached. */
+  /**
+   * Reports whether this is the agent master token, which is valid only on this agent and works
+   * without servers.
+   */
   isMaster(token: string): boolean {
     return token !== "" && token === this.#tokens.agentMaster;
   }
 
-  /** Whether the agent shows it itself, for what it does or for requests that bring none. */
+  /** Reports whether this is the agent token or the default token. */
   isOwn(token: string): boolean {
     return token === this.forRequests || token === this.forAgent;
   }

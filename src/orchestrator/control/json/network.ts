@@ -1,6 +1,6 @@
 import { goJsonTime } from "../../../lib/platform/index.ts";
 import type { NetworkIpam, NetworkRow } from "../../../model/index.ts";
-import { omitZeroValues, omitEmptyList, metaJson } from "./common.ts";
+import { metaJson, omitEmptyList, omitZeroValues } from "./common.ts";
 
 /** Serializes a network for `GET /networks/{id}`. Fields that are not yet allocated are empty. */
 export function networkJson(row: NetworkRow): Readonly<Record<string, unknown>> {

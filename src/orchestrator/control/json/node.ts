@@ -1,7 +1,7 @@
 import type { NodeDescription, NodeRow } from "../../../model/index.ts";
 import type { Member, OrchestratorContext } from "../../../server/index.ts";
 import { getNodeHostname } from "../references.ts";
-import { omitZeroValues, metaJson } from "./common.ts";
+import { metaJson, omitZeroValues } from "./common.ts";
 
 /** The port on which managers accept join requests, as in Docker Swarm. */
 const MANAGER_PORT = 2377;

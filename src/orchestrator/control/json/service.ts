@@ -1,6 +1,6 @@
 import { goJsonTime } from "../../../lib/platform/index.ts";
 import type { ServiceRow, ServiceSpec, TaskSpec, UpdateStatus } from "../../../model/index.ts";
-import { omitZeroValues, omitEmptyList, metaJson } from "./common.ts";
+import { metaJson, omitEmptyList, omitZeroValues } from "./common.ts";
 
 /** Serializes a service for `GET /services/{id}`. */
 export function serviceJson(row: ServiceRow): Readonly<Record<string, unknown>> {

@@ -1,7 +1,7 @@
 import { goJsonTime } from "../../../lib/platform/index.ts";
 import type { PortConfig, TaskRow } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
-import { omitZeroValues, omitEmptyList, metaJson } from "./common.ts";
+import { metaJson, omitEmptyList, omitZeroValues } from "./common.ts";
 import { attachedNetworkJson } from "./network.ts";
 import { taskSpecJson } from "./service.ts";
 

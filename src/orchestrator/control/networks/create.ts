@@ -2,12 +2,12 @@ import { isIP } from "node:net";
 import { containsAddress, parseCidr } from "../../../lib/util/subnet.ts";
 import { type NetworkIpam, type NetworkRow, type NetworkSpec, newSwarmId } from "../../../model/index.ts";
 import { allocateNetwork } from "../../plan/index.ts";
-import { respond, decodeRequestBody, type Call, type Handler, write } from "../call.ts";
-import { SwarmApiError, internalError, invalid, rpcError } from "../errors.ts";
+import { type Call, decodeRequestBody, type Handler, respond, write } from "../call.ts";
+import { internalError, invalid, rpcError, SwarmApiError } from "../errors.ts";
 import { checkDnsName } from "../names.ts";
 import { findNetwork, listRows } from "../references.ts";
-import { networkCreate } from "../shapes/objects.ts";
 import type { Decoded } from "../shapes/go-schema.ts";
+import { networkCreate } from "../shapes/objects.ts";
 import { checkNetworkOptions, listIgnoredOptions } from "./options.ts";
 
 type CreateNetworkRequest = Decoded<typeof networkCreate>;

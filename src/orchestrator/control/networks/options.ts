@@ -1,7 +1,7 @@
 import { MTU_RANGE, OVERLAY_OPTIONS, parseMtuOption } from "../../../model/index.ts";
 import { invalid } from "../errors.ts";
-import type { networkCreate } from "../shapes/objects.ts";
 import type { Decoded } from "../shapes/go-schema.ts";
+import type { networkCreate } from "../shapes/objects.ts";
 
 type NetworkRequest = Decoded<typeof networkCreate>;
 

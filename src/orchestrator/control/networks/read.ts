@@ -1,8 +1,8 @@
 import type { EngineResponse, NetworkRow } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
-import { respond, type Call, type Handler, NO_CONTENT, write } from "../call.ts";
-import { SwarmApiError, notFound, rpcError } from "../errors.ts";
-import { matchesPrefixFilter, parseFilters, hasLabels, matchesFilter } from "../filters.ts";
+import { type Call, type Handler, NO_CONTENT, respond, write } from "../call.ts";
+import { notFound, rpcError, SwarmApiError } from "../errors.ts";
+import { hasLabels, matchesFilter, matchesPrefixFilter, parseFilters } from "../filters.ts";
 import { networkJson } from "../json/network.ts";
 import { parseBool, parseStrictFlag } from "../query.ts";
 import { findNetwork, listRows } from "../references.ts";

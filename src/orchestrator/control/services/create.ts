@@ -1,11 +1,11 @@
 import { newSwarmId, type ServiceRow, type ServiceSpec } from "../../../model/index.ts";
-import { respond, type Handler, decodeBodyWithWarnings, write } from "../call.ts";
+import { decodeBodyWithWarnings, type Handler, respond, write } from "../call.ts";
 import { rpcError } from "../errors.ts";
 import { randomName } from "../names.ts";
 import { serviceSpec } from "../shapes/service.ts";
 import { checkServiceSpec, isJob } from "./checks.ts";
 import { checkFiles, checkIngress, checkNetworks, checkSize } from "./cluster-checks.ts";
-import { restrictToApiVersion, resolveServiceNetworks, withPullOptions } from "./input.ts";
+import { resolveServiceNetworks, restrictToApiVersion, withPullOptions } from "./input.ts";
 import { checkLabels } from "./labels.ts";
 import { checkPorts } from "./ports.ts";
 import { checkProcessOptions } from "./process-options.ts";

@@ -4,11 +4,11 @@ import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { ServiceSpec } from "../../../model/index.ts";
 import {
   CANARY_LABEL,
+  getJobSchedule,
   OVERLAP_LABEL,
   PLACEMENT_LABEL,
   REBALANCE_LABEL,
   SCHEDULE_LABEL,
-  getJobSchedule,
   TIME_ZONE_LABEL,
   UPDATE_DEADLINE_LABEL,
   VOLUMES_LABEL,

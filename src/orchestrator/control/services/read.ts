@@ -1,7 +1,7 @@
 import type { ServiceRow, ServiceSpec } from "../../../model/index.ts";
-import { respond, type Call, EMPTY, type Handler, write } from "../call.ts";
+import { type Call, EMPTY, type Handler, respond, write } from "../call.ts";
 import { badRequest } from "../errors.ts";
-import { matchesPrefixFilter, parseFilters, hasLabels, matchesFilter } from "../filters.ts";
+import { hasLabels, matchesFilter, matchesPrefixFilter, parseFilters } from "../filters.ts";
 import { serviceJson } from "../json/service.ts";
 import { parseBool } from "../query.ts";
 import { findService, listRows } from "../references.ts";

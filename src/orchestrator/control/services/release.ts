@@ -1,6 +1,6 @@
 import { isOnLostNode, type NodeRow, type ServiceRow, type SwarmChange, type TaskRow, type VolumeBinding, type VolumeRelease } from "../../../model/index.ts";
 import { describeNode, findDataNode, groupBySlot, isRunning, isStateful, isUnplaced, isWanted, withoutTimes } from "../../plan/index.ts";
-import { respond, type Call, type Handler, write } from "../call.ts";
+import { type Call, type Handler, respond, write } from "../call.ts";
 import { badRequest, rpcError } from "../errors.ts";
 import { findNode, findService } from "../references.ts";
 

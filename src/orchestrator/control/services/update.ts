@@ -1,7 +1,7 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import type { ServiceRow, ServiceSpec } from "../../../model/index.ts";
 import { type RevisionContext, reviseService, rollBackService, withoutTimes } from "../../plan/index.ts";
-import { respond, type Call, type Handler, decodeBodyWithWarnings, write } from "../call.ts";
+import { type Call, decodeBodyWithWarnings, type Handler, respond, write } from "../call.ts";
 import { internalError, outOfSequence, rpcError } from "../errors.ts";
 import { randomName } from "../names.ts";
 import { parseVersionParam } from "../query.ts";
@@ -9,7 +9,7 @@ import { findService } from "../references.ts";
 import { serviceSpec } from "../shapes/service.ts";
 import { checkServiceSpec } from "./checks.ts";
 import { checkFiles, checkIngress, checkNetworks, checkSize } from "./cluster-checks.ts";
-import { restrictToApiVersion, resolveServiceNetworks, withPullOptions } from "./input.ts";
+import { resolveServiceNetworks, restrictToApiVersion, withPullOptions } from "./input.ts";
 import { checkLabels } from "./labels.ts";
 import { checkPorts } from "./ports.ts";
 import { checkProcessOptions } from "./process-options.ts";

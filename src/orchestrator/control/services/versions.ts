@@ -1,5 +1,5 @@
 import { promoteService, withoutTimes } from "../../plan/index.ts";
-import { respond, type Handler, NO_CONTENT, write } from "../call.ts";
+import { type Handler, NO_CONTENT, respond, write } from "../call.ts";
 import { rpcError } from "../errors.ts";
 import { versionsJson } from "../json/service.ts";
 import { findService } from "../references.ts";

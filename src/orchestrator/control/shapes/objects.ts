@@ -1,4 +1,4 @@
-import { always, bytes, dictionary, duration, omitEmpty, flag, optional, list, struct, text, integer } from "./go-schema.ts";
+import { always, bytes, dictionary, duration, flag, integer, list, omitEmpty, optional, struct, text } from "./go-schema.ts";
 
 /** Request body schemas for all objects except services, matching Docker API 1.41. */
 const labels = dictionary(text());

@@ -1,4 +1,4 @@
-import { always, dictionary, duration, omitEmpty, flag, fraction, optional, list, type Decoded, struct, text, integer } from "./go-schema.ts";
+import { always, type Decoded, dictionary, duration, flag, fraction, integer, list, omitEmpty, optional, struct, text } from "./go-schema.ts";
 
 /**
  * Request body schemas for services, matching the fields, types and `omitempty` tags of Docker API
@@ -90,9 +90,15 @@ const genericResource = struct("swarm.GenericResource", {
   DiscreteResourceSpec: optional(struct("swarm.DiscreteGenericResource", { Kind: always(text()), Value: always(integer("int64")) })),
 });
 const resources = struct("swarm.ResourceRequirements", {
-  Limits: optional(struct("swarm.Limit", { NanoCPUs: omitEmpty(integer("int64")), MemoryBytes: omitEmpty(integer("int64")), Pids: omitEmpty(integer("int64")) })),
+  Limits: optional(
+    struct("swarm.Limit", { NanoCPUs: omitEmpty(integer("int64")), MemoryBytes: omitEmpty(integer("int64")), Pids: omitEmpty(integer("int64")) }),
+  ),
   Reservations: optional(
-    struct("swarm.Resources", { NanoCPUs: omitEmpty(integer("int64")), MemoryBytes: omitEmpty(integer("int64")), GenericResources: omitEmpty(list(genericResource)) }),
+    struct("swarm.Resources", {
+      NanoCPUs: omitEmpty(integer("int64")),
+      MemoryBytes: omitEmpty(integer("int64")),
+      GenericResources: omitEmpty(list(genericResource)),
+    }),
   ),
 });
 
@@ -102,7 +108,9 @@ const networkAttachments = omitEmpty(
 
 const taskSpec = struct("swarm.TaskSpec", {
   ContainerSpec: optional(containerSpec),
-  PluginSpec: optional(struct("runtime.PluginSpec", { name: omitEmpty(text()), remote: omitEmpty(text()), disabled: omitEmpty(flag), env: omitEmpty(strings) })),
+  PluginSpec: optional(
+    struct("runtime.PluginSpec", { name: omitEmpty(text()), remote: omitEmpty(text()), disabled: omitEmpty(flag), env: omitEmpty(strings) }),
+  ),
   NetworkAttachmentSpec: optional(struct("swarm.NetworkAttachmentSpec", { ContainerID: always(text()) })),
   Resources: optional(resources),
   RestartPolicy: optional(

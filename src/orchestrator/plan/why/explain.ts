@@ -14,8 +14,8 @@ import { NodeLoads } from "../node-loads.ts";
 import { isUnplaced } from "../place.ts";
 import { hasEnded, isRunning, isWanted } from "../states.ts";
 import { BoundSlots } from "./bound-slots.ts";
-import { remediesFor } from "./remedies.ts";
 import { describeTask } from "./describe-task.ts";
+import { remediesFor } from "./remedies.ts";
 
 export type Subject =
   | { readonly kind: "service"; readonly row: ServiceRow }

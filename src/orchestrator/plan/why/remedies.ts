@@ -2,11 +2,11 @@ import { CAPABILITY_TITLES, type TaskRow } from "../../../model/index.ts";
 import { type ClusterLayout, findUnmet } from "../capabilities.ts";
 import { parseConstraint } from "../constraint.ts";
 import { compileConstraints } from "../constraint-match.ts";
-import { listFailingFilters, type FilterName } from "../filters.ts";
+import { type FilterName, listFailingFilters } from "../filters.ts";
 import { getFreeGenericResources } from "../generic-resources.ts";
 import { MAX_NAMED_NODES } from "../limits.ts";
-import { type TaskRequirements, getTaskRequirements } from "../task-requirements.ts";
 import type { Host } from "../node-loads.ts";
+import { getTaskRequirements, type TaskRequirements } from "../task-requirements.ts";
 
 interface UnmetRequirement {
   readonly task: TaskRow;
@@ -36,7 +36,9 @@ export function remediesFor(task: TaskRow, hosts: Iterable<Host>, cluster: Clust
   // If some nodes fail only one filter, each such group is an alternative. Otherwise all fixes must
   // apply to the same node.
   const alternatives = nearest.filters.length === 1 ? [...groups.values()].filter(({ filters }) => filters.length === 1) : [nearest];
-  return alternatives.flatMap(({ filters, hosts: own }) => filters.flatMap((filter) => REMEDIES[filter]({ task, needs, hosts: own, names: formatHostNames(own) })));
+  return alternatives.flatMap(({ filters, hosts: own }) =>
+    filters.flatMap((filter) => REMEDIES[filter]({ task, needs, hosts: own, names: formatHostNames(own) })),
+  );
 }
 
 const REMEDIES: Readonly<Record<FilterName, (lack: UnmetRequirement) => readonly string[]>> = {

@@ -14,7 +14,8 @@ export function checkGrants(state: StateStore, input: GrantsInput, owner: "token
   const policies = resolveAclLinks(state, "aclPolicies", input.policies);
   for (const { serviceName, datacenters } of input.serviceIdentities) {
     if (serviceName === "") rejectAclRequest(`Service identity is missing the service name field on this ${owner}`);
-    if (isLocal && datacenters.length > 0) rejectAclRequest(`Service identity ${JSON.stringify(serviceName)} cannot specify a list of datacenters on a local token`);
+    if (isLocal && datacenters.length > 0)
+      rejectAclRequest(`Service identity ${JSON.stringify(serviceName)} cannot specify a list of datacenters on a local token`);
     if (!isValidIdentityName(serviceName)) {
       rejectAclRequest(`Service identity ${JSON.stringify(serviceName)} has an invalid name. Only alphanumeric characters, '-' and '_' are allowed`);
     }

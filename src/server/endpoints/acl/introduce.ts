@@ -1,8 +1,8 @@
 import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
 import type { RequestOf } from "../../../model/index.ts";
 import { interpolate } from "../../access/interpolate.ts";
-import type { ServerContext } from "../../context.ts";
 import type { LoginIdentity } from "../../auth-method-service.ts";
+import type { ServerContext } from "../../context.ts";
 import { allocateTokenIds } from "./tokens.ts";
 import { writeAclRow } from "./write.ts";
 

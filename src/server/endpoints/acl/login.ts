@@ -1,8 +1,8 @@
 import type { AclBindingRuleRow, AclFound, Grants, RequestOf } from "../../../model/index.ts";
 import { deny, unknownTokenError } from "../../access/gate.ts";
 import { interpolate } from "../../access/interpolate.ts";
-import type { ServerContext } from "../../context.ts";
 import type { LoginIdentity } from "../../auth-method-service.ts";
+import type { ServerContext } from "../../context.ts";
 import { isValidIdentityName } from "./grants.ts";
 import { allocateTokenIds } from "./tokens.ts";
 import { deleteAclRow, rejectAclRequest, writeAclRow } from "./write.ts";
@@ -44,7 +44,11 @@ export async function logout(context: ServerContext, { options }: RequestOf<"Acl
 /**
  * Returns the roles and identities that the binding rules grant. Ignores roles that do not exist.
  */
-function applyBindingRules({ state, settings }: ServerContext, rules: readonly AclBindingRuleRow[], identity: LoginIdentity): Grants & { readonly roles: Grants["policies"] } {
+function applyBindingRules(
+  { state, settings }: ServerContext,
+  rules: readonly AclBindingRuleRow[],
+  identity: LoginIdentity,
+): Grants & { readonly roles: Grants["policies"] } {
   const variables = Object.fromEntries(Object.entries(identity.variables).map(([name, value]) => [name, value.toLowerCase()]));
   const getBindNames = (type: AclBindingRuleRow["bindType"]): readonly string[] => {
     const names = rules.filter(({ bindType }) => bindType === type).flatMap(({ bindName }) => interpolate(bindName, variables) ?? []);

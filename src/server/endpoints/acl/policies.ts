@@ -17,7 +17,8 @@ export async function writePolicy(context: ServerContext, policy: Unstored<AclPo
   const found = validateAndFindExisting(context, "aclPolicies", policy, POLICY_NAME);
   if (found !== undefined && policy.id === MANAGEMENT_POLICY_ID) {
     if (policy.datacenters.length > 0) rejectAclRequest("Changing the Datacenters of the builtin global-management policy is not permitted");
-    if (policy.rules !== acl.get("aclPolicies", policy.id).value?.rules) rejectAclRequest("Changing the Rules for the builtin global-management policy is not permitted");
+    if (policy.rules !== acl.get("aclPolicies", policy.id).value?.rules)
+      rejectAclRequest("Changing the Rules for the builtin global-management policy is not permitted");
   }
   parseRules(policy.rules);
   const id = found?.id ?? newUuid(context.platform.random);

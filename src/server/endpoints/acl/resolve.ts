@@ -1,6 +1,6 @@
 import { ANONYMOUS_SECRET, type RequestOf, type TokenGrants } from "../../../model/index.ts";
 import { unknownTokenError } from "../../access/gate.ts";
-import { resolveTokenGrants, NO_GRANTS } from "../../access/grants.ts";
+import { NO_GRANTS, resolveTokenGrants } from "../../access/grants.ts";
 import type { Indexed, StateStore, WatchSet } from "../../state/index.ts";
 
 /**

@@ -4,7 +4,7 @@ import type { ServerContext } from "../../context.ts";
 import { cloneLegacyToken, writeLegacyToken } from "./legacy.ts";
 import { deleteAuthMethod, writeAuthMethod, writeBindingRule } from "./methods.ts";
 import { deletePolicy, deleteRole, writePolicy, writeRole } from "./policies.ts";
-import { checkAclId, ACL_LOOKUP_NAMES } from "./read.ts";
+import { ACL_LOOKUP_NAMES, checkAclId } from "./read.ts";
 import { cloneToken, deleteToken, writeToken } from "./tokens.ts";
 import { deleteAclRow } from "./write.ts";
 

@@ -61,7 +61,10 @@ export async function deleteToken(context: ServerContext, { id, options }: Reque
  * Validates the requested accessor and secret IDs, and generates unused ones for any that are
  * empty.
  */
-export function allocateTokenIds({ state, platform }: ServerContext, input = { accessorId: "", secretId: "" }): { readonly id: string; readonly secretId: string } {
+export function allocateTokenIds(
+  { state, platform }: ServerContext,
+  input = { accessorId: "", secretId: "" },
+): { readonly id: string; readonly secretId: string } {
   const generateId = (isTaken: (id: string) => boolean): string => {
     let id = newUuid(platform.random);
     while (isTaken(id)) id = newUuid(platform.random);
@@ -70,7 +73,8 @@ export function allocateTokenIds({ state, platform }: ServerContext, input = { a
   const hasAccessor = (id: string): boolean => state.acl.get("aclTokens", id).value !== undefined;
   const hasSecret = (secret: string): boolean => state.acl.getByName("aclTokens", secret).value !== undefined;
   if (input.accessorId !== "") {
-    if (input.accessorId.length !== 36) rejectAclRequest("Failed acl token lookup by accessor: failed acl token lookup: index error: UUID must be 36 characters");
+    if (input.accessorId.length !== 36)
+      rejectAclRequest("Failed acl token lookup by accessor: failed acl token lookup: index error: UUID must be 36 characters");
     if (!isUuid(input.accessorId)) rejectAclRequest("Invalid Token: AccessorID is not a valid UUID");
     if (hasAccessor(input.accessorId)) rejectAclRequest("Invalid Token: AccessorID is already in use");
   }

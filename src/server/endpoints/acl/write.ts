@@ -1,6 +1,6 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import type { AclChange, AclFound, AclTable } from "../../../model/index.ts";
-import { unwrapOutcome, propose, type ServerContext } from "../../context.ts";
+import { propose, type ServerContext, unwrapOutcome } from "../../context.ts";
 import { readAclRow } from "./read.ts";
 
 /** Applies the changes atomically. Throws `conflict` if a row was modified concurrently. */

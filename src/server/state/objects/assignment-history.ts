@@ -1,5 +1,11 @@
 import type { TreeView } from "../../../lib/util/cow-tree.ts";
-import { ASSIGNMENT_LOAD_DECAY_MS, ASSIGNMENT_PAUSE_PER_NODE_MS, ASSIGNMENT_LOAD_THRESHOLD, MAX_ASSIGNMENT_HISTORY, MAX_ASSIGNMENT_PAUSE_MS } from "../limits.ts";
+import {
+  ASSIGNMENT_LOAD_DECAY_MS,
+  ASSIGNMENT_LOAD_THRESHOLD,
+  ASSIGNMENT_PAUSE_PER_NODE_MS,
+  MAX_ASSIGNMENT_HISTORY,
+  MAX_ASSIGNMENT_PAUSE_MS,
+} from "../limits.ts";
 
 interface Changes {
   readonly indexes: number[];

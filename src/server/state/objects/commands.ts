@@ -2,7 +2,7 @@ import { flag, having, list, record, type Shape, text, whole } from "../../../li
 import { type AclTable, type ChangeOf, SWARM_TABLES, type SwarmTable, type TaskReport, type Written } from "../../../model/index.ts";
 import { type CommandDefinition, defineCommand } from "../command.ts";
 import type { Outcome } from "../outcome.ts";
-import { unpackSharedFields, packSharedFields } from "./shared.ts";
+import { packSharedFields, unpackSharedFields } from "./shared.ts";
 import type { ObjectRows, ObjectTableName } from "./table.ts";
 import { applyObjects, applyReports, createChangeSchema, type ObjectBatch } from "./write.ts";
 
@@ -21,7 +21,12 @@ const reportSchema = record<TaskReport>({ taskId: text, seen: whole, status: hav
 const swarmWrite = defineWriteCommand<SwarmTable>(17, SWARM_TABLES);
 
 export const OBJECT_COMMANDS = {
-  "swarm.write": { ...swarmWrite, pack: packSharedFields, packedSince: 1, body: (body: unknown, path: string) => swarmWrite.body(unpackSharedFields(body, path), path) },
+  "swarm.write": {
+    ...swarmWrite,
+    pack: packSharedFields,
+    packedSince: 1,
+    body: (body: unknown, path: string) => swarmWrite.body(unpackSharedFields(body, path), path),
+  },
   "acl.write": defineWriteCommand<AclTable>(18, ["aclTokens", "aclPolicies", "aclRoles", "aclAuthMethods", "aclBindingRules"]),
   /**
    * Task status reports from nodes. They have a compact command because they are most of the
@@ -38,5 +43,11 @@ export const OBJECT_COMMANDS = {
 
 function defineWriteCommand<T extends ObjectTableName>(number: number, tables: readonly T[]): CommandDefinition<Batch<T>, Outcome<Written>> {
   const body = record<Batch<T>>({ changes: list(createChangeSchema<T>(...tables)), whole: flag, at: whole });
-  return defineCommand({ number, since: 1, neverHalfDone: true, body, apply: (tx, batch) => ({ kind: "done", value: applyObjects(tx, batch as ObjectBatch) }) });
+  return defineCommand({
+    number,
+    since: 1,
+    neverHalfDone: true,
+    body,
+    apply: (tx, batch) => ({ kind: "done", value: applyObjects(tx, batch as ObjectBatch) }),
+  });
 }

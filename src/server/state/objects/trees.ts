@@ -2,7 +2,7 @@ import { CowTree } from "../../../lib/util/cow-tree.ts";
 import { decodeMsgpack } from "../../../lib/util/msgpack.ts";
 import { shareEqual } from "../../../lib/util/share-equal.ts";
 import type { ChunkWriter } from "../snapshot-writer.ts";
-import { type SnapshotTable, createRowWriter } from "../tables/table.ts";
+import { createRowWriter, type SnapshotTable } from "../tables/table.ts";
 import { AssignmentHistory } from "./assignment-history.ts";
 import { decodeObjectRecord } from "./record.ts";
 import { RowEncoder } from "./row-encoder.ts";

@@ -137,7 +137,9 @@ export function createChangeSchema<T extends ObjectTableName>(...tables: readonl
     const table = oneTable(input["table"], `${path}.table`);
     const seen = optional(whole)(input["seen"], `${path}.seen`);
     const change =
-      input["delete"] === undefined ? { table, seen, put: decodeObjectRow(table, input["put"], `${path}.put`) } : { table, seen, delete: text(input["delete"], path) };
+      input["delete"] === undefined
+        ? { table, seen, put: decodeObjectRow(table, input["put"], `${path}.put`) }
+        : { table, seen, delete: text(input["delete"], path) };
     return change as unknown as ChangeOf<Pick<ObjectRows, T>>;
   };
 }

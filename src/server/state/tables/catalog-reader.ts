@@ -2,10 +2,10 @@ import type { CatalogNode, ServiceInstance, ServiceWithNode } from "../../../mod
 import { type Indexed, indexed, indexedWithTableIndex } from "../indexed.ts";
 import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
-import { foldName, compoundKeyPrefix } from "./keys.ts";
+import { compoundKeyPrefix, foldName } from "./keys.ts";
 import { nodeIndex } from "./node-index.ts";
 import { findNode, findNodeById } from "./nodes.ts";
-import { instancesIndex, serviceNamesIndex, serviceIndex } from "./service-index.ts";
+import { instancesIndex, serviceIndex, serviceNamesIndex } from "./service-index.ts";
 import type { Tables } from "./tables.ts";
 
 export type NodeMetaFilter = Readonly<Record<string, string>>;
@@ -91,7 +91,10 @@ export class CatalogReader {
     if (node === undefined) return indexed(0, undefined);
     const tableNames = ["nodes", "services"] as const;
     const index = nodeIndex(tables, "node", node.node, tableNames);
-    return indexedWithTableIndex(index, tables.indexOf(...tableNames), { node, services: tables.services.rows.valuesUnder(compoundKeyPrefix(foldName(node.node))) });
+    return indexedWithTableIndex(index, tables.indexOf(...tableNames), {
+      node,
+      services: tables.services.rows.valuesUnder(compoundKeyPrefix(foldName(node.node))),
+    });
   }
 }
 

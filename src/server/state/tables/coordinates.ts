@@ -5,7 +5,7 @@ import { type Indexed, indexed } from "../indexed.ts";
 import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import type { WatchSet } from "../watch.ts";
-import { foldName, compoundKeyPrefix } from "./keys.ts";
+import { compoundKeyPrefix, foldName } from "./keys.ts";
 
 export const COORDINATE_COMMANDS = {
   "coordinates.update": defineCommand({

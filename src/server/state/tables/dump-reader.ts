@@ -4,7 +4,7 @@ import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
 import { hasMeta, type NodeMetaFilter } from "./catalog-reader.ts";
 import { listInstanceChecks } from "./health-reader.ts";
-import { foldName, compoundKeyPrefix } from "./keys.ts";
+import { compoundKeyPrefix, foldName } from "./keys.ts";
 import { nodeIndex } from "./node-index.ts";
 import { findNode } from "./nodes.ts";
 import { allInstancesIndex } from "./service-index.ts";

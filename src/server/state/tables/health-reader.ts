@@ -2,9 +2,9 @@ import type { Check, CheckedInstance, ServiceInstance } from "../../../model/ind
 import { type Indexed, indexed, indexedWithTableIndex } from "../indexed.ts";
 import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
-import { hasMeta, listServiceInstances, type NodeMetaFilter, filterInstancesWithNodes, type ServiceQuery } from "./catalog-reader.ts";
+import { filterInstancesWithNodes, hasMeta, listServiceInstances, type NodeMetaFilter, type ServiceQuery } from "./catalog-reader.ts";
 import { stateIndex } from "./checks.ts";
-import { foldName, compoundKeyPrefix } from "./keys.ts";
+import { compoundKeyPrefix, foldName } from "./keys.ts";
 import { checksOfNodeIndex } from "./node-index.ts";
 import { findNode } from "./nodes.ts";
 import { checksIndex, connectIndex, serviceIndex } from "./service-index.ts";
@@ -58,7 +58,11 @@ export class HealthReader {
     const { tables } = this.#source;
     const instances = listServiceInstances(this.#source, query, watch);
     const { service: name, connect } = query;
-    const found = filterInstancesWithNodes(tables, instances, query).map(({ service, node }) => ({ service, node, checks: listInstanceChecks(tables, service) }));
+    const found = filterInstancesWithNodes(tables, instances, query).map(({ service, node }) => ({
+      service,
+      node,
+      checks: listInstanceChecks(tables, service),
+    }));
     if (!connect) return indexed(serviceIndex(tables, name, instances.length > 0, ALL_TABLES), found);
     return indexedWithTableIndex(connectIndex(tables, name, ALL_TABLES), reportedConnectIndex(tables, name, instances), found);
   }

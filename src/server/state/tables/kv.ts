@@ -5,7 +5,7 @@ import { record, whole } from "../../../lib/util/shape.ts";
 import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
 import type { KvEntry, KvWrite } from "../../../model/index.ts";
 import { defineCommand, withoutResult } from "../command.ts";
-import { FALSE, CommandRejectedError, TRUE } from "../outcome.ts";
+import { CommandRejectedError, FALSE, TRUE } from "../outcome.ts";
 import type { WriteTx } from "../tx.ts";
 import { compoundKey, compoundKeyPrefix } from "./keys.ts";
 import { packKvWrite, unpackKvWrite } from "./kv-write.ts";

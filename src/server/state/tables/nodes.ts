@@ -7,7 +7,7 @@ import { TOPIC } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import { deleteCheck } from "./checks.ts";
 import { deleteCoordinates } from "./coordinates.ts";
-import { compoundKey, foldName, compoundKeyPrefix } from "./keys.ts";
+import { compoundKey, compoundKeyPrefix, foldName } from "./keys.ts";
 import { bumpNode, dropNodeIndexes } from "./node-index.ts";
 import { bumpServicesOfNode } from "./service-index.ts";
 import { deleteService } from "./services.ts";

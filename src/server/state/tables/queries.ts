@@ -22,7 +22,12 @@ export const QUERY_COMMANDS = {
     body: record<{ readonly query: Omit<PreparedQuery, "createIndex" | "modifyIndex"> }>({ query: queryGiven }),
     apply: withoutResult((tx, { query }) => applyQuerySet(tx, query)),
   }),
-  "query.delete": defineCommand({ number: 10, since: 0, body: record<{ readonly id: string }>({ id: text }), apply: withoutResult((tx, { id }) => deleteQuery(tx, id)) }),
+  "query.delete": defineCommand({
+    number: 10,
+    since: 0,
+    body: record<{ readonly id: string }>({ id: text }),
+    apply: withoutResult((tx, { id }) => deleteQuery(tx, id)),
+  }),
 };
 
 /**

@@ -3,12 +3,12 @@ import { record, text, whole } from "../../../lib/util/shape.ts";
 import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
 import { heedsShape, type Registration, type Removal, type RemovalCutoffs, type Removed, registrationShape } from "../../../model/index.ts";
 import { defineCommand, withoutResult } from "../command.ts";
-import { type Outcome, CommandRejectedError } from "../outcome.ts";
+import { CommandRejectedError, type Outcome } from "../outcome.ts";
 import type { WriteTx } from "../tx.ts";
 import { type CatalogCheckInput, deleteCheck, ensureCheck, findCheck } from "./checks.ts";
 import { foldName } from "./keys.ts";
 import { deleteNode, ensureNode, findNode, sameNode } from "./nodes.ts";
-import { applyReapRemovals, recordRemoval, findRemoval } from "./removals.ts";
+import { applyReapRemovals, findRemoval, recordRemoval } from "./removals.ts";
 import { deleteService, ensureService, findService } from "./services.ts";
 
 interface CatalogTarget {
@@ -26,7 +26,12 @@ export const CATALOG_COMMANDS = {
    * Deletes a service (or a check, if `serviceId` is empty) and records the removal so that its
    * agent does not re-register it. `at` is a Unix time in milliseconds.
    */
-  "catalog.remove": defineCommand({ number: 13, since: 0, body: record<CatalogTarget & { readonly at: number }>({ ...named, at: whole }), apply: withoutResult(applyRemove) }),
+  "catalog.remove": defineCommand({
+    number: 13,
+    since: 0,
+    body: record<CatalogTarget & { readonly at: number }>({ ...named, at: whole }),
+    apply: withoutResult(applyRemove),
+  }),
   /**
    * An anti-entropy registration from the node's own agent. Skips removed services and checks, and
    * returns them.
@@ -38,7 +43,12 @@ export const CATALOG_COMMANDS = {
     apply: (tx, body): Outcome<Removed> => ({ kind: "done", value: applySync(tx, body) }),
   }),
   /** Deletes removal records older than `before`, a Unix time in milliseconds. */
-  "catalog.reap": defineCommand({ number: 15, since: 0, body: record<{ readonly before: number }>({ before: whole }), apply: withoutResult(applyReapRemovals) }),
+  "catalog.reap": defineCommand({
+    number: 15,
+    since: 0,
+    body: record<{ readonly before: number }>({ before: whole }),
+    apply: withoutResult(applyReapRemovals),
+  }),
 };
 
 interface SyncBody {

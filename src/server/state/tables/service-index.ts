@@ -2,7 +2,7 @@ import type { ServiceInstance } from "../../../model/index.ts";
 import { TOPIC } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import { connectName, type NamedInstance } from "./definitions.ts";
-import { foldName, compoundKeyPrefix } from "./keys.ts";
+import { compoundKeyPrefix, foldName } from "./keys.ts";
 import type { TableName, Tables } from "./tables.ts";
 
 /** Name of the index that records when any service last lost its final instance. */

@@ -6,10 +6,10 @@ import { TOPIC } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
 import { deleteCheck } from "./checks.ts";
 import { connectName } from "./definitions.ts";
-import { compoundKey, foldName, compoundKeyPrefix } from "./keys.ts";
+import { compoundKey, compoundKeyPrefix, foldName } from "./keys.ts";
 import { bumpNode } from "./node-index.ts";
 import { clearRemoval } from "./removals.ts";
-import { bumpServiceNames, bumpService, dropServiceIndexes } from "./service-index.ts";
+import { bumpService, bumpServiceNames, dropServiceIndexes } from "./service-index.ts";
 import type { Tables } from "./tables.ts";
 
 export type CatalogServiceInput = Omit<ServiceInstance, "createIndex" | "modifyIndex">;

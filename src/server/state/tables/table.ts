@@ -85,7 +85,9 @@ export class Table<Row, By extends string = never> implements SnapshotTable {
   freeze(): (to: ChunkWriter) => Iterable<unknown> {
     const { stored } = this.#definition;
     const rows = this.rows.freeze();
-    return typeof stored === "function" ? createRowWriter(rows, (to, _, row) => to.add(this.record, row)) : createRowWriter(rows, (to, _, row) => stored.write(to, row));
+    return typeof stored === "function"
+      ? createRowWriter(rows, (to, _, row) => to.add(this.record, row))
+      : createRowWriter(rows, (to, _, row) => stored.write(to, row));
   }
 
   load(body: Uint8Array, name: string): void {

@@ -14,7 +14,7 @@ import { Scope } from "../../../../src/lib/util/scope.ts";
 import { METHODS, type MethodName } from "../../../../src/model/index.ts";
 import { HANDLERS } from "../../../../src/orchestrator/control/handle.ts";
 import { until } from "../../../support/until.ts";
-import { idOf } from "../../../unit/cluster/rpc/helpers.ts";
+import { testNodeId } from "../../../unit/cluster/rpc/helpers.ts";
 import { READ } from "../../../unit/server/cluster.ts";
 import { ENGINE_PORT, type GuardedServer, MARK, MASTER, STRANGER, startGuardedServer } from "./guarded-server.ts";
 import { OPEN_ROUTES, OTHER_REFUSALS, sampleFor } from "./http-samples.ts";
@@ -29,7 +29,7 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
   before(async () => {
     guarded = scope.use(await startGuardedServer());
     const platform = realPlatform(scope, { log: { level: "error", write: () => undefined } });
-    rpc = scope.use(await Rpc.start({ platform, id: idOf(9), name: "stranger", datacenter: "dc1", bind: "", advertise: "" }));
+    rpc = scope.use(await Rpc.start({ platform, id: testNodeId(9), name: "stranger", datacenter: "dc1", bind: "", advertise: "" }));
   });
   after(() => scope[Symbol.asyncDispose]());
 

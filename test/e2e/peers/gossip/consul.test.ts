@@ -19,7 +19,7 @@ import { cannotRun } from "../../../support/missing.ts";
 import { removeFolder, scratchFolder } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { CONSUL, ConsulAgent } from "../../../unit/cluster/gossip/support/consul-agent.ts";
-import { type TestGossipMember, startTestMember, getMemberStatus } from "../../../unit/cluster/gossip/support/pools.ts";
+import { getMemberStatus, startTestMember, type TestGossipMember } from "../../../unit/cluster/gossip/support/pools.ts";
 import { SERF, SerfAgent } from "../../../unit/cluster/gossip/support/serf-agent.ts";
 
 const FAILED_MS = 60_000;
@@ -53,7 +53,12 @@ describe("interoperability with a real Consul LAN pool", () => {
     const at = await setUp(t, "mixed LAN pools");
     if (at === undefined) return;
     const { net, folder: directory } = at;
-    await using server = await ConsulAgent.start({ name: "server", host: `${net}.1`, folder: directory, args: ["-server", "-bootstrap-expect=1", `-encrypt=${KEY}`] });
+    await using server = await ConsulAgent.start({
+      name: "server",
+      host: `${net}.1`,
+      folder: directory,
+      args: ["-server", "-bootstrap-expect=1", `-encrypt=${KEY}`],
+    });
     await using agent = await ConsulAgent.start({ name: "agent", host: `${net}.2`, folder: directory, args: [`-encrypt=${KEY}`, `-retry-join=${net}.1`] });
     let us = await client("us", `${net}.3:8301`, { encrypt: KEY });
     t.after(() => us[Symbol.asyncDispose]());
@@ -81,7 +86,12 @@ describe("interoperability with a real Consul LAN pool", () => {
     const at = await setUp(t, "events and keys in mixed pools");
     if (at === undefined) return;
     const { net, folder: directory } = at;
-    await using server = await ConsulAgent.start({ name: "server", host: `${net}.1`, folder: directory, args: ["-server", "-bootstrap-expect=1", `-encrypt=${KEY}`] });
+    await using server = await ConsulAgent.start({
+      name: "server",
+      host: `${net}.1`,
+      folder: directory,
+      args: ["-server", "-bootstrap-expect=1", `-encrypt=${KEY}`],
+    });
     await using us = await client("us", `${net}.3:8301`, { encrypt: KEY });
     await us.gossip.join([`${net}.1`]);
     await until("the server has a leader", async () => (await server.get("/v1/status/leader")) !== "", FAILED_MS);

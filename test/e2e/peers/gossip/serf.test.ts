@@ -6,7 +6,7 @@ import { freeLoopback } from "../../../support/addresses.ts";
 import { cannotRun } from "../../../support/missing.ts";
 import { removeFolder, scratchFolder } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
-import { type TestGossipMember, startTestMember, getMemberStatus } from "../../../unit/cluster/gossip/support/pools.ts";
+import { getMemberStatus, startTestMember, type TestGossipMember } from "../../../unit/cluster/gossip/support/pools.ts";
 import { SERF, SerfAgent } from "../../../unit/cluster/gossip/support/serf-agent.ts";
 
 // With LAN timing, failure detection takes 5 to 20 s in small pools, so timeouts are long and the

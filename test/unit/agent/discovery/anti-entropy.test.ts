@@ -1,22 +1,22 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import { check, NODE, ONCE, OneNodeCatalog, service, startAgent } from "./support.ts";
+import { check, KEEP_EXISTING_CHECKS, NODE, OneNodeCatalog, service, startAgent } from "./support.ts";
 
 const TTL = check({ ttlMs: 60_000, name: "beat" });
 
 describe("anti-entropy", () => {
-  it("writes a service with its checks at once and in one go", async () => {
+  it("syncs a service and its checks immediately in one write", async () => {
     const { agent, catalog, clock } = await startAgent();
-    await agent.registerService(service("web", { checks: [TTL, check({ ttlMs: 1_000, status: "passing" })] }), ONCE);
+    await agent.registerService(service("web", { checks: [TTL, check({ ttlMs: 1_000, status: "passing" })] }), KEEP_EXISTING_CHECKS);
     await clock.pass(0);
     assert.deepEqual(catalog.writes, ["node", "web service:web:1=critical service:web:2=passing"]);
     assert.equal(agent.syncState, "partial");
   });
 
-  it("tells a new status at once", async () => {
+  it("syncs a status change immediately", async () => {
     const { agent, catalog, clock } = await startAgent();
-    await agent.registerService(service("web", { checks: [TTL] }), ONCE);
+    await agent.registerService(service("web", { checks: [TTL] }), KEEP_EXISTING_CHECKS);
     await clock.pass(0);
     await agent.report("service:web", "passing", "fine");
     await clock.pass(0);
@@ -24,7 +24,7 @@ describe("anti-entropy", () => {
     assert.equal(catalog.writes.at(-1), "service:web=passing");
   });
 
-  it("tells a new output alone only after check_update_interval, and only the last", async () => {
+  it("syncs only the latest output-only change, after check_update_interval", async () => {
     const { agent, catalog, clock } = await startAgent({ settings: { checkUpdateIntervalMs: 10_000, fullSyncIntervalMs: 1_000_000 } });
     await agent.registerCheck(check({ id: "c", name: "c", ttlMs: 600_000, status: "passing" }));
     await clock.pass(0);
@@ -38,11 +38,11 @@ describe("anti-entropy", () => {
     assert.equal(catalog.checks.get("c")?.output, "two");
   });
 
-  it("removes what the catalog has under its node and the agent does not, but neither serfHealth nor the service consul", async () => {
+  it("removes catalog entries that the agent does not have, except serfHealth and the consul service", async () => {
     const catalog = new OneNodeCatalog();
     const other = await startAgent({ catalog });
-    await other.agent.registerService(service("old", { checks: [TTL] }), ONCE);
-    await other.agent.registerService(service("consul"), ONCE);
+    await other.agent.registerService(service("old", { checks: [TTL] }), KEEP_EXISTING_CHECKS);
+    await other.agent.registerService(service("consul"), KEEP_EXISTING_CHECKS);
     await other.agent.registerCheck(check({ id: "serfHealth", name: "x", ttlMs: 1 }));
     await other.clock.pass(0);
     await startAgent({ catalog });
@@ -50,10 +50,10 @@ describe("anti-entropy", () => {
     assert.deepEqual([...catalog.checks.keys()], ["serfHealth"]);
   });
 
-  it("puts back what somebody took out or changed behind its back, with the next full sync", async () => {
+  it("restores externally removed or changed entries at the next full sync", async () => {
     const { agent, catalog, clock } = await startAgent();
-    await agent.registerService(service("a", { tags: ["v1"] }), ONCE);
-    await agent.registerService(service("b"), ONCE);
+    await agent.registerService(service("a", { tags: ["v1"] }), KEEP_EXISTING_CHECKS);
+    await agent.registerService(service("b"), KEEP_EXISTING_CHECKS);
     await clock.pass(0);
     const b = catalog.services.get("b");
     assert(b !== undefined);
@@ -66,15 +66,15 @@ describe("anti-entropy", () => {
     assert.equal(catalog.services.get("b")?.port, 0);
   });
 
-  it("goes on comparing everything when the time for it comes while a change is being written", async () => {
+  it("runs a full sync that becomes due during a partial sync", async () => {
     const { agent, catalog, clock } = await startAgent();
-    await agent.registerService(service("a"), ONCE);
+    await agent.registerService(service("a"), KEEP_EXISTING_CHECKS);
     await clock.pass(0);
     let answer = (): void => undefined;
     catalog.held = new Promise((resolve) => {
       answer = resolve;
     });
-    await agent.registerService(service("b"), ONCE);
+    await agent.registerService(service("b"), KEEP_EXISTING_CHECKS);
     await clock.pass(60_000);
     catalog.held = undefined;
     catalog.services.delete("a");
@@ -83,9 +83,9 @@ describe("anti-entropy", () => {
     assert.deepEqual([...catalog.services.keys()].sort(), ["a", "b"]);
   });
 
-  it("leaves tags to others where the service allows it (enable_tag_override)", async () => {
+  it("adopts the catalog's tags when enable_tag_override is set", async () => {
     const { agent, catalog, clock } = await startAgent();
-    await agent.registerService(service("db", { tags: ["replica"], enableTagOverride: true, checks: [TTL] }), ONCE);
+    await agent.registerService(service("db", { tags: ["replica"], enableTagOverride: true, checks: [TTL] }), KEEP_EXISTING_CHECKS);
     await clock.pass(0);
     const db = catalog.services.get("db");
     const beat = catalog.checks.get("service:db");
@@ -98,27 +98,27 @@ describe("anti-entropy", () => {
     assert.deepEqual(agent.service("db")?.service.tags, ["primary"]);
   });
 
-  it("writes the node anew when its description differs", async () => {
+  it("rewrites the node when the catalog's entry differs", async () => {
     const { catalog, clock } = await startAgent();
     catalog.node = { ...NODE, meta: { a: "b" } };
     await clock.pass(60_000);
     assert.deepEqual(catalog.node, NODE);
   });
 
-  it("writes the node anew when it is described anew while it is being written", async () => {
+  it("rewrites the node when its metadata changes during a write", async () => {
     const { agent, catalog, clock } = await startAgent();
     await clock.pass(0);
-    await agent.registerService(service("web"), ONCE);
-    catalog.asked = () => agent.describe({ meta: { rack: "2" }, discardCheckOutput: false });
+    await agent.registerService(service("web"), KEEP_EXISTING_CHECKS);
+    catalog.asked = () => agent.updateNodeSettings({ meta: { rack: "2" }, discardCheckOutput: false });
     await clock.pass(0);
     assert.deepEqual(catalog.node?.meta, { rack: "2" });
   });
 
-  it("is in retry while nobody answers, and writes everything when somebody does", async () => {
+  it("retries while there is no leader and syncs everything once there is one", async () => {
     const catalog = new OneNodeCatalog();
     catalog.fault = new KvorumError("no-leader", "No cluster leader");
     const { agent, clock } = await startAgent({ catalog });
-    await agent.registerService(service("web"), ONCE);
+    await agent.registerService(service("web"), KEEP_EXISTING_CHECKS);
     await clock.pass(0);
     assert.equal(agent.syncState, "retry");
     catalog.fault = undefined;
@@ -127,9 +127,9 @@ describe("anti-entropy", () => {
     assert.deepEqual([...catalog.services.keys()], ["web"]);
   });
 
-  it("tries again soon when a server came while it was being refused", async () => {
+  it("retries early when a server joins during a failing sync", async () => {
     const { agent, catalog, clock } = await startAgent();
-    await agent.registerService(service("web"), ONCE);
+    await agent.registerService(service("web"), KEEP_EXISTING_CHECKS);
     await clock.pass(0);
     catalog.services.delete("web");
     catalog.fault = new KvorumError("internal", "not yet");
@@ -141,9 +141,9 @@ describe("anti-entropy", () => {
     assert.deepEqual([...catalog.services.keys()], ["web"]);
   });
 
-  it("puts back at once all that the catalog has lost when a server comes or the store is restored, also where it believes to be in sync", async () => {
+  it("promptly restores lost catalog entries after a server joins, even when it was in sync", async () => {
     const { agent, catalog, clock } = await startAgent({ int: (below) => below - 1, members: 10 });
-    await agent.registerService(service("web", { checks: [check({ ttlMs: 90_000 })] }), ONCE);
+    await agent.registerService(service("web", { checks: [check({ ttlMs: 90_000 })] }), KEEP_EXISTING_CHECKS);
     await clock.pass(10_000);
     catalog.services.clear();
     catalog.checks.clear();
@@ -152,9 +152,9 @@ describe("anti-entropy", () => {
     assert.deepEqual([...catalog.services.keys(), ...catalog.checks.keys()], ["web", "service:web"]);
   });
 
-  it("writes a service once more, and compares the rest, when a check of it is refused", async () => {
+  it("rewrites the service and runs a full sync when a check is rejected for an unknown service", async () => {
     const { agent, catalog, clock } = await startAgent();
-    for (const name of ["db", "web"]) await agent.registerService(service(name, { checks: [check({ ttlMs: 90_000 })] }), ONCE);
+    for (const name of ["db", "web"]) await agent.registerService(service(name, { checks: [check({ ttlMs: 90_000 })] }), KEEP_EXISTING_CHECKS);
     await clock.pass(0);
     catalog.services.clear();
     catalog.checks.clear();
@@ -164,18 +164,18 @@ describe("anti-entropy", () => {
     assert.deepEqual([...catalog.checks.values()].map(({ checkId, status }) => `${checkId} ${status}`).sort(), ["service:db critical", "service:web warning"]);
   });
 
-  it("tries again before the interval is over what was refused, and does not hold back the rest", async () => {
+  it("retries a rejected write before the interval ends without blocking other writes", async () => {
     const { agent, catalog, clock } = await startAgent();
     catalog.fault = new KvorumError("permission-denied", "Permission denied");
-    await agent.registerService(service("web"), ONCE);
+    await agent.registerService(service("web"), KEEP_EXISTING_CHECKS);
     await clock.pass(0);
     catalog.fault = undefined;
-    await agent.registerService(service("db"), ONCE);
+    await agent.registerService(service("db"), KEEP_EXISTING_CHECKS);
     await clock.pass(0);
     assert.deepEqual([...catalog.services.keys()], ["web", "db"]);
   });
 
-  it("compares everything the more rarely the more members there are (Consul docs, anti-entropy)", async () => {
+  it("scales the full sync interval with the cluster size", async () => {
     const small = await startAgent({ members: 128 });
     const large = await startAgent({ members: 512 });
     for (const { catalog } of [small, large]) catalog.node = undefined;

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { worstOf } from "../../../../src/agent/discovery/checks/alias.ts";
+import { getWorstResult } from "../../../../src/agent/discovery/checks/alias.ts";
 import { decodeStatus, encodeRequest } from "../../../../src/agent/discovery/checks/grpc.ts";
-import { cutReport, programOutput } from "../../../../src/agent/discovery/checks/output.ts";
+import { formatCommandOutput, truncateCheckOutput } from "../../../../src/agent/discovery/checks/output.ts";
 import { Thresholds } from "../../../../src/agent/discovery/checks/thresholds.ts";
 import { parseDockerHost, stripFrameHeaders } from "../../../../src/lib/docker-client/index.ts";
 
-describe("the Docker Engine of checks", () => {
-  it("is where DOCKER_HOST says: at a socket or a port, and else at the usual socket", () => {
+describe("DOCKER_HOST parsing", () => {
+  it("parses socket and TCP addresses and defaults to the standard socket", () => {
     assert.deepEqual(parseDockerHost(""), { url: "http://docker", socketPath: "/var/run/docker.sock" });
     assert.deepEqual(parseDockerHost("unix:///run/user/1/docker.sock"), { url: "http://docker", socketPath: "/run/user/1/docker.sock" });
     assert.deepEqual(parseDockerHost("tcp://10.0.0.1:2375/"), { url: "http://10.0.0.1:2375", socketPath: undefined });
@@ -21,43 +21,43 @@ describe("Thresholds", () => {
       .reduce<{ readonly thresholds: Thresholds; readonly out: string }>(
         ({ thresholds, out }, letter) => ({
           thresholds,
-          out: out + (thresholds.passes({ status: letter === "p" ? "passing" : letter === "w" ? "warning" : "critical" }) ? letter : "."),
+          out: out + (thresholds.shouldReport({ status: letter === "p" ? "passing" : letter === "w" ? "warning" : "critical" }) ? letter : "."),
         }),
         { thresholds: new Thresholds({ successBeforePassing: limits[0], failuresBeforeCritical: limits[1] }), out: "" },
       )
       .out.trim();
-  for (const [limits, statuses, told] of [
+  for (const [limits, statuses, reported] of [
     [[0, 0], "pcwp", "pcwp"],
     [[1, 1], "pcwp", "pcwp"],
     [[3, 0], "ppcppwp", "..c..wp"],
     [[0, 2], "cpccc", ".p.cc"],
   ] as const) {
-    it(`lets ${told} of ${statuses} through at ${limits}`, () => assert.equal(run(limits, statuses), told));
+    it(`reports ${reported} for results ${statuses} with thresholds ${limits}`, () => assert.equal(run(limits, statuses), reported));
   }
 });
 
-describe("what checks read and write", () => {
-  it("cuts reports at the limit, and tells of what a program printed before its end (Consul's forms)", () => {
-    assert.equal(cutReport("abcdef", 6), "abcdef");
-    assert.equal(cutReport("abcdef", 4), "abcd ... (captured 4 of 6 bytes)");
-    assert.equal(programOutput({ kept: Buffer.from("ef"), totalBytes: 6 }), "Captured 2 of 6 bytes\n...\nef");
-    assert.equal(programOutput({ kept: Buffer.from("ef"), totalBytes: 2 }), "ef");
+describe("check output and wire formats", () => {
+  it("truncates TTL and script output in Consul's format", () => {
+    assert.equal(truncateCheckOutput("abcdef", 6), "abcdef");
+    assert.equal(truncateCheckOutput("abcdef", 4), "abcd ... (captured 4 of 6 bytes)");
+    assert.equal(formatCommandOutput({ kept: Buffer.from("ef"), totalBytes: 6 }), "Captured 2 of 6 bytes\n...\nef");
+    assert.equal(formatCommandOutput({ kept: Buffer.from("ef"), totalBytes: 2 }), "ef");
   });
 
-  it("goes by the worst of several checks", () => {
-    const of = (...statuses: string[]) => worstOf(statuses.map((status) => ({ name: status, status, output: "o" })));
+  it("selects the worst status of several checks", () => {
+    const of = (...statuses: string[]) => getWorstResult(statuses.map((status) => ({ name: status, status, output: "o" })));
     assert.deepEqual(of("passing", "warning", "critical", "warning"), { status: "critical", output: 'Aliased check "critical" failing: o' });
     assert.equal(of("passing", "warning").status, "warning");
     assert.deepEqual(of("passing"), { status: "passing", output: "All checks passing." });
   });
 
-  it("undoes Docker's frames (Docker Engine API, attach)", () => {
+  it("demultiplexes Docker stream frames", () => {
     const frame = (stream: number, text: string): Buffer => Buffer.concat([Buffer.from([stream, 0, 0, 0, 0, 0, 0, text.length]), Buffer.from(text)]);
     assert.equal(stripFrameHeaders(Buffer.concat([frame(1, "out "), frame(2, "err")])).toString(), "out err");
     assert.equal(stripFrameHeaders(Buffer.from([1, 0, 0])).toString(), "");
   });
 
-  it("writes and reads gRPC's health messages", () => {
+  it("encodes and decodes gRPC health messages", () => {
     assert.deepEqual([...encodeRequest("")], []);
     assert.deepEqual([...encodeRequest("ab")], [0x0a, 2, 0x61, 0x62]);
     assert.deepEqual([...encodeRequest("x".repeat(200))].slice(0, 3), [0x0a, 0xc8, 0x01]);

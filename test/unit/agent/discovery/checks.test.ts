@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { CHECK_PATIENCE_MS, PROGRAM_CHECKS_AT_ONCE } from "../../../../src/agent/discovery/limits.ts";
-import { check, ONCE, service, startAgent } from "./support.ts";
+import { CHECK_SLOT_HOLD_MS, SCRIPT_CHECK_CONCURRENCY } from "../../../../src/agent/discovery/limits.ts";
+import { check, KEEP_EXISTING_CHECKS, service, startAgent } from "./support.ts";
 
 const HTTP = check({ id: "h", name: "h", http: "http://10.0.0.9/", intervalMs: 10_000 });
 
-describe("checks that an agent runs", () => {
-  it("repeat, with their interval between the end of one and the next", async () => {
+describe("health checks", () => {
+  it("runs an HTTP check at its interval until it is deregistered", async () => {
     let asked = 0;
     const { agent, clock } = await startAgent({
       web: async () => {
@@ -26,7 +26,7 @@ describe("checks that an agent runs", () => {
     assert.equal(asked, 3);
   });
 
-  it("say that they send no body where servers want to hear it (HTTP)", async () => {
+  it("sends Content-Length: 0 only for methods that usually have a body", async () => {
     const lengths: (string | undefined)[] = [];
     const { agent, clock } = await startAgent({
       web: async (_, { headers }) => {
@@ -47,48 +47,48 @@ describe("checks that an agent runs", () => {
     assert.deepEqual(lengths, [undefined, undefined, "0", "0", "2"]);
   });
 
-  it("spread over their interval", async () => {
-    let begun = 0;
-    let dice = 0;
+  it("spreads the first runs over the interval", async () => {
+    let started = 0;
+    let counter = 0;
     const { agent, clock } = await startAgent({
-      int: (below) => (dice++ * 7_919) % below,
+      int: (below) => (counter++ * 7_919) % below,
       web: async () => {
-        begun++;
+        started++;
         return {};
       },
     });
     for (let number = 0; number < 300; number++) await agent.registerCheck({ ...HTTP, id: `h${number}` });
     await clock.pass(1_000);
-    assert(begun > 6 && begun < 75, `a tenth of them has begun after a tenth of the interval, not ${begun}`);
+    assert(started > 6 && started < 75, `expected about a tenth of the checks to have started, got ${started}`);
     await clock.pass(9_000);
     assert.equal(agent.checks("Status == passing").length, 300);
   });
 
-  it("are so many at once and no more while they are quick; those that hang delay nobody else", async () => {
-    let begun = 0;
+  it("limits concurrent scripts without letting hung ones block other checks", async () => {
+    let started = 0;
     const { agent, clock } = await startAgent({
       settings: { remotePrograms: true },
       run: ([program]) => {
-        if (program === "hangs") begun++;
+        if (program === "hangs") started++;
         return program === "hangs"
           ? new Promise(() => undefined)
           : Promise.resolve({ exitCode: 0, output: { kept: Buffer.alloc(0), totalBytes: 0 }, timedOut: false });
       },
     });
     const script = (id: string, args: readonly string[]) => check({ id, name: id, args, intervalMs: 10_000 });
-    for (let number = 0; number < PROGRAM_CHECKS_AT_ONCE + 2; number++) await agent.registerCheck(script(`disk${number}`, ["hangs"]));
+    for (let number = 0; number < SCRIPT_CHECK_CONCURRENCY + 2; number++) await agent.registerCheck(script(`disk${number}`, ["hangs"]));
     await agent.registerCheck(script("web", ["works"]));
     await clock.pass(0);
-    assert.equal(begun, PROGRAM_CHECKS_AT_ONCE);
-    await clock.pass(CHECK_PATIENCE_MS);
-    assert.equal(begun, PROGRAM_CHECKS_AT_ONCE + 2);
+    assert.equal(started, SCRIPT_CHECK_CONCURRENCY);
+    await clock.pass(CHECK_SLOT_HOLD_MS);
+    assert.equal(started, SCRIPT_CHECK_CONCURRENCY + 2);
     assert.deepEqual(
       agent.checks("Status == passing").map(({ checkId }) => checkId),
       ["web"],
     );
   });
 
-  it("end with what they have begun when they are taken out, and with the agent", async () => {
+  it("aborts a running check on deregistration and on agent shutdown", async () => {
     const signals: (AbortSignal | undefined)[] = [];
     const hang = (signal: AbortSignal | undefined): Promise<never> => {
       signals.push(signal);
@@ -117,20 +117,20 @@ describe("checks that an agent runs", () => {
       [true, true],
     );
     await clock.pass(0);
-    assert.equal(clock.pending, 0, "nothing keeps the process");
+    assert.equal(clock.pending, 0, "no timers remain");
   });
 
-  it("are critical with the reason where they cannot run", async () => {
+  it("reports critical with the reason when a check cannot run", async () => {
     const { agent, clock } = await startAgent({ settings: { remotePrograms: true } });
     await agent.registerCheck(check({ id: "s", name: "s", args: ["true"], intervalMs: 1_000, status: "passing" }));
     await clock.pass(0);
     assert.deepEqual(
       agent.checks().map(({ status, output }) => [status, output]),
-      [["critical", "This agent cannot run programs"]],
+      [["critical", "Script checks are not supported on this agent"]],
     );
   });
 
-  it("take a program's exit code: 0 passing, 1 warning, others critical (Consul docs, checks: script)", async () => {
+  it("maps script exit code 0 to passing, 1 to warning and others to critical", async () => {
     const codes = [0, 1, 2, undefined];
     const output = { kept: Buffer.from("out\n"), totalBytes: 4 };
     const { agent, clock } = await startAgent({ settings: { remotePrograms: true }, run: async () => ({ exitCode: codes.shift(), output, timedOut: false }) });
@@ -143,7 +143,7 @@ describe("checks that an agent runs", () => {
     assert.deepEqual(seen, ["passing", "warning", "critical", "critical"]);
   });
 
-  it("run within a container, by the Docker Engine's exec", async () => {
+  it("runs a Docker check through the exec API", async () => {
     const asked: string[] = [];
     const body = (text: string | Buffer) => ({ body: { kept: Buffer.from(text), totalBytes: text.length } });
     const { agent, clock } = await startAgent({
@@ -163,7 +163,7 @@ describe("checks that an agent runs", () => {
     );
   });
 
-  it("start no second program in a container while the first one hangs there", async () => {
+  it("does not start a second Docker exec while the first is still running", async () => {
     let running = 0;
     const { agent, clock } = await startAgent({
       settings: { remotePrograms: true },
@@ -183,25 +183,25 @@ describe("checks that an agent runs", () => {
     assert.match((await of(0)) ?? "", /deadline exceeded/);
     for (let times = 0; times < 3; times++) assert.match((await of(1_000)) ?? "", /its program still runs in container box$/);
     assert.equal(running, 1);
-    running = 0; // it has ended by itself
+    running = 0; // the exec has exited
     await of(1_000);
-    assert.equal(running, 1, "the next one has begun");
+    assert.equal(running, 1, "the next exec has started");
   });
 
-  it("take their service out when they have been critical for long enough, at least a minute", async () => {
+  it("deregisters a service whose check stays critical, after at least one minute", async () => {
     const { agent, clock } = await startAgent();
     const dead = check({ ttlMs: 1_000, deregisterCriticalServiceAfterMs: 1_000 });
-    await agent.registerService(service("web", { checks: [dead] }), ONCE);
+    await agent.registerService(service("web", { checks: [dead] }), KEEP_EXISTING_CHECKS);
     await clock.pass(60_000);
     assert.equal(agent.services().length, 1);
     await clock.pass(30_000);
     assert.equal(agent.services().length, 0);
   });
 
-  it("count only the time that a check was found critical, by no clock that can be set", async () => {
+  it("measures the critical time from the first critical result with a monotonic clock", async () => {
     const { agent, clock } = await startAgent({ settings: { deregisterMinMs: 1_000, reapIntervalMs: 1_000 } });
     const nightly = check({ ttlMs: 1_200_000, deregisterCriticalServiceAfterMs: 60_000 });
-    await agent.registerService(service("nightly", { checks: [nightly] }), ONCE);
+    await agent.registerService(service("nightly", { checks: [nightly] }), KEEP_EXISTING_CHECKS);
     clock.wallShiftMs = 50 * 365 * 86_400_000;
     await clock.pass(1_200_000 + 59_000);
     assert.equal(agent.services().length, 1, "its TTL ran out less than a minute ago");
@@ -210,19 +210,19 @@ describe("checks that an agent runs", () => {
     assert.equal(agent.services().length, 0);
   });
 
-  it("begin to count anew with a registration", async () => {
+  it("resets the critical time when the service is re-registered", async () => {
     const { agent, clock } = await startAgent({ settings: { deregisterMinMs: 1_000, reapIntervalMs: 1_000 }, web: async () => ({ status: 500 }) });
     const web = service("web", { checks: [{ ...HTTP, intervalMs: 1_000, deregisterCriticalServiceAfterMs: 10_000 }] });
-    await agent.registerService(web, ONCE);
+    await agent.registerService(web, KEEP_EXISTING_CHECKS);
     await clock.pass(9_000);
-    await agent.registerService(web, ONCE);
+    await agent.registerService(web, KEEP_EXISTING_CHECKS);
     await clock.pass(9_000);
     assert.equal(agent.services().length, 1);
     await clock.pass(3_000);
     assert.equal(agent.services().length, 0);
   });
 
-  it("say that nobody reported in time, with the last report (TTL)", async () => {
+  it("includes the last output when a TTL expires", async () => {
     const { agent, clock } = await startAgent();
     await agent.registerCheck(check({ id: "t", name: "t", ttlMs: 5_000 }));
     await clock.pass(4_000);
@@ -234,17 +234,17 @@ describe("checks that an agent runs", () => {
     await assert.rejects(agent.report("nobody", "passing", ""), /CheckID "nobody" does not have associated TTL/);
   });
 
-  it("wait as much longer for a report as the agent stood still and could hear none (TTL)", async () => {
+  it("extends a TTL by the time that the agent was stalled", async () => {
     const { agent, clock } = await startAgent();
     await agent.registerCheck(check({ id: "t", name: "t", ttlMs: 5_000, status: "passing" }));
-    clock.standStill(7_000);
+    clock.stall(7_000);
     await clock.pass(3_000);
     assert.equal(agent.checks()[0]?.status, "passing");
     await clock.pass(3_000);
     assert.equal(agent.checks()[0]?.status, "critical");
   });
 
-  it("follow another service (alias)", async () => {
+  it("mirrors a local service's health in an alias check", async () => {
     const { agent, clock } = await startAgent();
     await agent.registerCheck(check({ id: "a", name: "a", aliasService: "web" }));
     const of = async (): Promise<string | undefined> => {
@@ -252,7 +252,7 @@ describe("checks that an agent runs", () => {
       return agent.checks('CheckID == "a"')[0]?.output;
     };
     assert.equal(await of(), "Service web could not be found on node ");
-    await agent.registerService(service("web"), ONCE);
+    await agent.registerService(service("web"), KEEP_EXISTING_CHECKS);
     assert.equal(await of(), "No checks found.");
     await agent.registerCheck(check({ id: "t", name: "beat", serviceId: "web", ttlMs: 1_000_000 }));
     assert.equal(await of(), 'Aliased check "beat" failing: ');
@@ -263,18 +263,18 @@ describe("checks that an agent runs", () => {
   });
 });
 
-describe("an alias of another node's service", () => {
+describe("alias check of a service on another node", () => {
   const FAR = { node: "far", checkId: "c", name: "far check", status: "warning", output: "tired", serviceId: "db" };
 
-  for (const [say, services, checks, expected] of [
-    ["is as bad as its checks", ["db"], [FAR], ["warning", 'Aliased check "far check" failing: tired']],
-    ["takes no check of another service", ["db"], [{ ...FAR, serviceId: "web" }], ["passing", "No checks found."]],
-    ["is critical when there is no such service, whatever its node's checks", ["web"], [FAR], ["critical", "Service db could not be found on node far"]],
+  for (const [title, services, checks, expected] of [
+    ["mirrors the service's worst check", ["db"], [FAR], ["warning", 'Aliased check "far check" failing: tired']],
+    ["ignores the checks of other services", ["db"], [{ ...FAR, serviceId: "web" }], ["passing", "No checks found."]],
+    ["is critical when the service does not exist, regardless of the node's checks", ["web"], [FAR], ["critical", "Service db could not be found on node far"]],
   ] as const) {
-    it(say, async () => {
+    it(title, async () => {
       const { agent, catalog, clock } = await startAgent();
       const near = catalog.backend.call;
-      // Of the other node the catalog tells this; what is asked again waits.
+      // Mock the catalog for the other node. Queries after the first one block.
       let asked = 0;
       const meta = { index: 7, lastContactMs: 0, knownLeader: true };
       Object.assign(catalog.backend, {

@@ -7,11 +7,11 @@ import { sampleService } from "../../../support/samples.ts";
 const FOO: LocalService = sampleService("foo", { tags: ["bar", "baz"], port: 8000 });
 
 describe("contentHash", () => {
-  it("gives the number that Consul 1.8.7 gives for the same service", () => {
+  it("matches Consul 1.8.7's hash for the same service", () => {
     assert.equal(contentHash(FOO), "6b13684bfe179e67");
   });
 
-  it("is another one for everything that a client sees, and the same for what it does not", () => {
+  it("changes with every client-visible field and ignores the others", () => {
     const proxy = { DestinationServiceName: "db", Config: { a: 1, b: [true, { c: null }] }, Upstreams: [{ DestinationName: "x", LocalBindPort: 4 }] };
     const others: LocalService[] = [
       FOO,

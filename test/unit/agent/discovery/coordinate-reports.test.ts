@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { CoordinateReports, describeMember } from "../../../../src/agent/discovery/index.ts";
+import { CoordinateReporter, toAgentMember } from "../../../../src/agent/discovery/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { Coordinate } from "../../../../src/lib/util/network-coordinate.ts";
 import type { Backend } from "../../../../src/model/index.ts";
@@ -17,7 +17,7 @@ function start(options: { readonly members?: number; readonly failing?: boolean;
     sent.push([method, request]);
     if (options.failing) throw new KvorumError("no-leader", "No cluster leader");
   };
-  const reports = new CoordinateReports({
+  const reports = new CoordinateReporter({
     nodeName: "n1",
     coordinate: () => (options.known === false ? undefined : COORDINATE),
     members: () => options.members ?? 3,
@@ -30,8 +30,8 @@ function start(options: { readonly members?: number; readonly failing?: boolean;
   return { clock, sent, reports };
 }
 
-describe("CoordinateReports", () => {
-  it("tells the servers between once and twice the interval", async () => {
+describe("CoordinateReporter", () => {
+  it("sends an update after one to two intervals", async () => {
     const { clock, sent } = start();
     clock.turn(29_998);
     assert.deepEqual(sent, []);
@@ -42,7 +42,7 @@ describe("CoordinateReports", () => {
     assert.equal(sent.length, 2);
   });
 
-  it("is rarer in a large pool", () => {
+  it("sends updates less often in a large pool", () => {
     const { clock, sent } = start({ members: 6_400 });
     clock.turn(199_998);
     assert.equal(sent.length, 0);
@@ -50,7 +50,7 @@ describe("CoordinateReports", () => {
     assert.equal(sent.length, 1);
   });
 
-  it("goes on after a failure, and stops when it is disposed", async () => {
+  it("continues after a failure and stops when disposed", async () => {
     const { clock, sent, reports } = start({ failing: true });
     for (const at of [30_000, 60_000]) {
       clock.turn(at);
@@ -62,16 +62,16 @@ describe("CoordinateReports", () => {
     assert.equal(sent.length, 2);
   });
 
-  it("says nothing while nothing is known", () => {
+  it("sends nothing while there is no coordinate", () => {
     const { clock, sent } = start({ known: false });
     clock.turn(30_000);
     assert.deepEqual(sent, []);
   });
 });
 
-describe("describeMember (Consul api-docs, agent/members)", () => {
-  it("has Serf's numbers", () => {
-    const described = describeMember({
+describe("toAgentMember", () => {
+  it("uses Serf's numeric status and protocol versions", () => {
+    const described = toAgentMember({
       name: "n1",
       ip: "10.0.0.1",
       port: 8301,

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { sendThroughPool, UserEvents, type UserEventsOptions } from "../../../../src/agent/discovery/index.ts";
+import { broadcastUserEvent, UserEvents, type UserEventsOptions } from "../../../../src/agent/discovery/index.ts";
 import { encodeUserEvent } from "../../../../src/cluster/gossip/index.ts";
 import { BadRequestError, KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { Backend } from "../../../../src/model/index.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";
 
-const NOTHING = { payload: new Uint8Array(), nodeFilter: "", serviceFilter: "", tagFilter: "" };
+const EMPTY_EVENT = { payload: new Uint8Array(), nodeFilter: "", serviceFilter: "", tagFilter: "" };
 const ID = "15d63cc5-7ac7-ccc0-1572-9b45bddd3d37";
 
-/** An agent whose own events come back to it, as from a pool of one. */
-function agent(changes: Partial<UserEventsOptions> = {}): { readonly events: UserEvents; readonly asked: unknown[] } {
+/** Creates a `UserEvents` that receives its own events, as in a single-member pool. */
+function createEvents(changes: Partial<UserEventsOptions> = {}): { readonly events: UserEvents; readonly asked: unknown[] } {
   const asked: unknown[] = [];
   let ltime = 0n;
   const call = async (method: string, request: { readonly name: string; readonly payload: Uint8Array; readonly options: object }) => {
@@ -29,9 +29,9 @@ function agent(changes: Partial<UserEventsOptions> = {}): { readonly events: Use
 }
 
 describe("UserEvents", () => {
-  it("sends an event through a server of the datacenter, and keeps it when it comes back", async () => {
-    const { events, asked } = agent();
-    const fired = await events.fire({ ...NOTHING, name: "deploy", payload: Buffer.from("v2"), datacenter: "dc2", token: "t" });
+  it("fires an event through a server in the datacenter and buffers it on receipt", async () => {
+    const { events, asked } = createEvents();
+    const fired = await events.fire({ ...EMPTY_EVENT, name: "deploy", payload: Buffer.from("v2"), datacenter: "dc2", token: "t" });
     assert.deepEqual(asked, [["Event.Fire", { datacenter: "dc2", token: "t" }]]);
     assert.equal(fired.id, "07070707-0707-0707-0707-070707070707");
     assert.equal(fired.ltime, 0n);
@@ -39,30 +39,30 @@ describe("UserEvents", () => {
     assert.deepEqual([kept?.id, kept?.name, Buffer.from(kept?.payload ?? []).toString(), kept?.version, kept?.ltime], [fired.id, "deploy", "v2", 1, 1n]);
   });
 
-  const refused: readonly (readonly [Partial<typeof NOTHING & { name: string }>, string])[] = [
+  const invalidRequests: readonly (readonly [Partial<typeof EMPTY_EVENT & { name: string }>, string])[] = [
     [{ name: "" }, "User event missing name"],
     [{ tagFilter: "a" }, "Cannot provide tag filter without service filter"],
     [{ nodeFilter: "(" }, "Invalid node filter: error parsing regexp: missing closing ): `(`"],
     [{ serviceFilter: "[a" }, "Invalid service filter: error parsing regexp: missing closing ]: `[a`"],
     [{ serviceFilter: "a", tagFilter: "*" }, "Invalid tag filter: error parsing regexp: missing argument to repetition operator: `*`"],
   ];
-  for (const [wanted, message] of refused)
-    it(`refuses ${JSON.stringify(wanted)}, and sends nothing`, async () => {
-      const { events, asked } = agent();
-      await assert.rejects(events.fire({ ...NOTHING, name: "x", datacenter: "", token: "", ...wanted }), { message });
+  for (const [wanted, message] of invalidRequests)
+    it(`rejects ${JSON.stringify(wanted)} without sending it`, async () => {
+      const { events, asked } = createEvents();
+      await assert.rejects(events.fire({ ...EMPTY_EVENT, name: "x", datacenter: "", token: "", ...wanted }), { message });
       assert.deepEqual(asked, []);
     });
 
-  it("keeps the last 256, oldest first", async () => {
-    const { events } = agent();
-    for (let at = 0; at < 300; at++) await events.fire({ ...NOTHING, name: `e${at}`, datacenter: "", token: "" });
+  it("buffers the last 256 events, oldest first", async () => {
+    const { events } = createEvents();
+    for (let at = 0; at < 300; at++) await events.fire({ ...EMPTY_EVENT, name: `e${at}`, datacenter: "", token: "" });
     const names = events.recent().map(({ name }) => name);
     assert.equal(names.length, 256);
     assert.deepEqual([names[0], names.at(-1)], ["e44", "e299"]);
   });
 
   const services = [{ name: "web", tags: ["v1", "blue"] }];
-  const filters: readonly (readonly [Partial<typeof NOTHING>, boolean])[] = [
+  const filters: readonly (readonly [Partial<typeof EMPTY_EVENT>, boolean])[] = [
     [{}, true],
     [{ nodeFilter: "^n[0-9]$" }, true],
     [{ nodeFilter: "n2" }, false],
@@ -73,53 +73,53 @@ describe("UserEvents", () => {
     [{ serviceFilter: "web", tagFilter: "green" }, false],
     [{ nodeFilter: "n2", serviceFilter: "web" }, false],
   ];
-  for (const [filter, means] of filters)
-    it(`is ${means ? "" : "not "}meant by ${JSON.stringify(filter)}`, () => {
-      const { events } = agent({ services: () => services });
-      events.receive({ ...encodeUserEvent({ ...NOTHING, id: ID, name: "x", ...filter }), ltime: 1n });
-      assert.equal(events.recent().length, means ? 1 : 0);
+  for (const [filter, matches] of filters)
+    it(`${matches ? "accepts" : "ignores"} an event with filters ${JSON.stringify(filter)}`, () => {
+      const { events } = createEvents({ services: () => services });
+      events.receive({ ...encodeUserEvent({ ...EMPTY_EVENT, id: ID, name: "x", ...filter }), ltime: 1n });
+      assert.equal(events.recent().length, matches ? 1 : 0);
     });
 
-  it("is soon done with a filter that stops other engines", () => {
-    const { events } = agent({ nodeName: "a".repeat(60) });
+  it("evaluates a filter without catastrophic backtracking", () => {
+    const { events } = createEvents({ nodeName: "a".repeat(60) });
     const began = performance.now();
-    events.receive({ ...encodeUserEvent({ ...NOTHING, id: ID, name: "x", nodeFilter: "(a+)+$b" }), ltime: 1n });
+    events.receive({ ...encodeUserEvent({ ...EMPTY_EVENT, id: ID, name: "x", nodeFilter: "(a+)+$b" }), ltime: 1n });
     assert.deepEqual(events.recent(), []);
     assert.ok(performance.now() - began < 30_000);
   });
 
-  it("passes over events of the servers, and what cannot be read", () => {
-    const { events } = agent();
+  it("ignores internal and malformed events", () => {
+    const { events } = createEvents();
     events.receive({ name: "consul:new-leader", payload: Buffer.from("n1"), ltime: 1n });
     events.receive({ name: "consul:event:x", payload: Buffer.from([0xc1]), ltime: 2n });
     assert.deepEqual(events.recent(), []);
   });
 
-  it("wakes who waits once, and nobody who has stopped", async () => {
-    const { events } = agent();
+  it("notifies a waiter once and skips disposed waiters", async () => {
+    const { events } = createEvents();
     const woken: string[] = [];
     events.onNext(() => void woken.push("a"));
     const gone = events.onNext(() => void woken.push("b"));
     gone[Symbol.dispose]();
-    for (let at = 0; at < 2; at++) await events.fire({ ...NOTHING, name: "x", datacenter: "", token: "" });
+    for (let at = 0; at < 2; at++) await events.fire({ ...EMPTY_EVENT, name: "x", datacenter: "", token: "" });
     assert.deepEqual(woken, ["a"]);
   });
 });
 
-describe("sendThroughPool", () => {
-  const refusals: readonly (readonly [size: number, error: KvorumError, why: string])[] = [
+describe("broadcastUserEvent", () => {
+  const failures: readonly (readonly [size: number, error: KvorumError, why: string])[] = [
     [600, new BadRequestError("x"), "user event exceeds configured limit of 512 bytes before encoding"],
     [500, new BadRequestError("x"), "encoded user event exceeds configured limit of 512 bytes after encoding"],
     [1, new KvorumError("unavailable", "the pool is closed"), "the pool is closed"],
   ];
-  for (const [size, error, why] of refusals)
-    it(`tells as Consul does: ${why}`, () => {
+  for (const [size, error, why] of failures)
+    it(`returns Consul's error: ${why}`, () => {
       const pool = {
         fireEvent: () => {
           throw error;
         },
       };
       const message = `1 error occurred:\n\t* error broadcasting event to segment "": ${why}\n\n`;
-      assert.throws(() => sendThroughPool(pool, "x", new Uint8Array(size)), { code: "internal", message });
+      assert.throws(() => broadcastUserEvent(pool, "x", new Uint8Array(size)), { code: "internal", message });
     });
 });

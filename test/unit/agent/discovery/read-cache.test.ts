@@ -14,17 +14,17 @@ const ANY: { readonly maxAgeMs: number | undefined; readonly staleIfErrorMs: num
   mustRevalidate: false,
 };
 const ignore = (): void => undefined;
-type Asked = { readonly method: MethodName; readonly request: { readonly options?: { readonly minIndex: number; readonly consistency: string } } };
+type RecordedCall = { readonly method: MethodName; readonly request: { readonly options?: { readonly minIndex: number; readonly consistency: string } } };
 
-/** A backend whose answers the test gives, one question at a time. */
-class HandBackend {
-  readonly asked: Asked[] = [];
+/** A fake backend whose pending requests the test resolves one at a time. */
+class ManualBackend {
+  readonly asked: RecordedCall[] = [];
   readonly #open: { resolve(value: unknown): void; reject(error: Error): void }[] = [];
   cancelled = 0;
 
   readonly call: Backend["call"] = (method, request, onCancel) => {
-    this.asked.push({ method, request: request as Asked["request"] });
-    // Each answer is given by a test that knows the question.
+    this.asked.push({ method, request: request as RecordedCall["request"] });
+    // The test supplies a response of the right type.
     return new Promise((resolve, reject) => {
       const question = { resolve, reject };
       this.#open.push(question);
@@ -50,21 +50,21 @@ function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-function bench(acl?: { readonly defaultToken: () => string; readonly tokenTtlMs: number }) {
+function createFixture(acl?: { readonly defaultToken: () => string; readonly tokenTtlMs: number }) {
   const clock = new HandClock();
-  const backend = new HandBackend();
+  const backend = new ManualBackend();
   const cache = new ReadCache({ backend, acl, clock, random: { int: () => 0, bytes: (count) => new Uint8Array(count) }, logger: new TestLog().logger });
-  const services = (options: Partial<RequestOf<"Catalog.Services">["options"]> = {}, wish = ANY) =>
-    cache.get("Catalog.Services", { nodeMeta: {}, options: { ...READ, ...options } }, wish, ignore);
-  const datacenters = (wish = ANY) => cache.get("Catalog.Datacenters", {}, wish, ignore);
+  const services = (options: Partial<RequestOf<"Catalog.Services">["options"]> = {}, freshness = ANY) =>
+    cache.get("Catalog.Services", { nodeMeta: {}, options: { ...READ, ...options } }, freshness, ignore);
+  const datacenters = (freshness = ANY) => cache.get("Catalog.Datacenters", {}, freshness, ignore);
   return { clock, backend, cache, services, datacenters };
 }
 
 const tagsAt = (index: number) => ({ value: { web: [String(index)] }, meta: { index, lastContactMs: 0, knownLeader: true } });
 
-describe("ReadCache (Consul api-docs, agent caching)", () => {
-  it("asks once for many, then follows with a blocking query that any server may answer", async () => {
-    const { backend, clock, services } = bench();
+describe("ReadCache", () => {
+  it("coalesces concurrent reads, then refreshes with a stale blocking query", async () => {
+    const { backend, clock, services } = createFixture();
     const both = [services(), services()];
     await backend.answer(tagsAt(5));
 
@@ -88,8 +88,8 @@ describe("ReadCache (Consul api-docs, agent caching)", () => {
     assert.deepEqual([hit, answer.meta.index], [true, 9]);
   });
 
-  it("holds a client that knows the answer already until there is another, or its wait is over", async () => {
-    const { backend, clock, services } = bench();
+  it("blocks an up-to-date client until the index changes or its wait expires", async () => {
+    const { backend, clock, services } = createFixture();
     const first = services();
     await backend.answer(tagsAt(5));
     await first;
@@ -103,8 +103,8 @@ describe("ReadCache (Consul api-docs, agent caching)", () => {
     assert.deepEqual([(await waiting).answer.meta.index, (await waiting).hit], [6, false]);
   });
 
-  it("keeps answering while nobody answers it, and says how old that is", async () => {
-    const { backend, clock, services } = bench();
+  it("serves the cached response with its age while the servers are unavailable", async () => {
+    const { backend, clock, services } = createFixture();
     const first = services();
     await backend.answer(tagsAt(5));
     await first;
@@ -119,8 +119,8 @@ describe("ReadCache (Consul api-docs, agent caching)", () => {
     assert.equal((await services()).ageMs, 0);
   });
 
-  it("fails as the backend does while there is nothing to answer with, and asks anew the next time", async () => {
-    const { backend, services } = bench();
+  it("returns the backend's error when nothing is cached and retries on the next read", async () => {
+    const { backend, services } = createFixture();
     const failing = assert.rejects(services(), { code: "no-leader" });
     await backend.fail();
     await failing;
@@ -130,8 +130,8 @@ describe("ReadCache (Consul api-docs, agent caching)", () => {
     assert.equal((await again).answer.meta.index, 2);
   });
 
-  it("measures by max-age and must-revalidate only what does not keep itself up to date", async () => {
-    const { backend, clock, datacenters } = bench();
+  it("applies max-age and must-revalidate to entries without background refresh", async () => {
+    const { backend, clock, datacenters } = createFixture();
     const first = datacenters();
     await backend.answer(["dc1"]);
     assert.equal((await first).hit, false);
@@ -142,16 +142,16 @@ describe("ReadCache (Consul api-docs, agent caching)", () => {
     const tooOld = datacenters({ ...ANY, maxAgeMs: 2_000 });
     await backend.answer(["dc1", "dc2"]);
     assert.deepEqual(await tooOld, { answer: ["dc1", "dc2"], hit: false, ageMs: 0 });
-    const anew = assert.rejects(datacenters({ ...ANY, mustRevalidate: true }), { code: "no-leader" });
+    const revalidated = assert.rejects(datacenters({ ...ANY, mustRevalidate: true }), { code: "no-leader" });
     await backend.fail();
-    await anew;
-    const rather = datacenters({ mustRevalidate: true, maxAgeMs: undefined, staleIfErrorMs: 10_000 });
+    await revalidated;
+    const staleIfError = datacenters({ mustRevalidate: true, maxAgeMs: undefined, staleIfErrorMs: 10_000 });
     await backend.fail();
-    assert.equal((await rather).hit, true);
+    assert.equal((await staleIfError).hit, true);
   });
 
-  it("gives up what nobody asked for in three days, and the oldest when there is too much", async () => {
-    const { backend, cache, clock, services } = bench();
+  it("evicts entries after three idle days or when the entry limit is reached", async () => {
+    const { backend, cache, clock, services } = createFixture();
     const first = services();
     await backend.answer(tagsAt(5));
     await first;
@@ -171,7 +171,7 @@ describe("ReadCache (Consul api-docs, agent caching)", () => {
 
 describe("ReadCache limits", () => {
   it("evicts the least recently used entry when responses exceed the byte limit", async () => {
-    const { backend, cache, services } = bench();
+    const { backend, cache, services } = createFixture();
     const large = { ...tagsAt(5), value: { web: ["x".repeat(CACHE_MAX_BYTES / 5)] } };
     for (const filter of ["a", "b", "c"]) await Promise.all([services({ filter }), backend.answer(large)]);
     assert.equal(cache.size, 2);
@@ -179,14 +179,14 @@ describe("ReadCache limits", () => {
   });
 
   it("serves a new request while every other entry has a waiter", async () => {
-    const { backend, services } = bench();
+    const { backend, services } = createFixture();
     const reads = Array.from({ length: CACHE_ENTRIES_MAX + 1 }, (_, index) => services({ filter: String(index) }));
     assert.equal(backend.asked.length, reads.length);
     await Promise.all([...reads, ...reads.map(() => backend.answer(tagsAt(5)))]);
   });
 
   it("serves the cached response when the servers cannot authorize the token again", async () => {
-    const { backend, clock, services } = bench({ defaultToken: () => "t", tokenTtlMs: 30_000 });
+    const { backend, clock, services } = createFixture({ defaultToken: () => "t", tokenTtlMs: 30_000 });
     await Promise.all([services(), backend.answer(tagsAt(5))]);
     clock.turn(30_000);
     await Promise.all([services().then(({ hit }) => assert.ok(hit)), backend.fail()]);

@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import type { JsonValue } from "../../../../src/lib/util/json.ts";
 import { type ServiceDefinition, writeAgentServices } from "../../../../src/model/index.ts";
-import { check, ONCE, service, startAgent } from "./support.ts";
+import { check, KEEP_EXISTING_CHECKS, service, startAgent } from "./support.ts";
 
 const folders: string[] = [];
-async function folder(): Promise<string> {
+async function createTempDir(): Promise<string> {
   const made = await mkdtemp(join(tmpdir(), "kvorum-agent-"));
   folders.push(made);
   return made;
@@ -18,16 +18,16 @@ after(() => Promise.all(folders.map((each) => rm(each, { recursive: true }))));
 const TTL = check({ ttlMs: 60_000 });
 const IN = { enable: true, reason: "", token: "" };
 
-describe("what was registered with an agent", () => {
-  it("is there again after a restart: services, sidecars, checks, maintenance", async () => {
-    const place = await folder();
-    const first = await startAgent({ folder: place });
-    await first.agent.registerService(service("web", { port: 80, checks: [TTL], connect: { native: false, sidecar: service("") } }), ONCE);
+describe("agent registrations", () => {
+  it("restores services, sidecars, checks and maintenance after a restart", async () => {
+    const dataDir = await createTempDir();
+    const first = await startAgent({ folder: dataDir });
+    await first.agent.registerService(service("web", { port: 80, checks: [TTL], connect: { native: false, sidecar: service("") } }), KEEP_EXISTING_CHECKS);
     await first.agent.registerCheck(check({ id: "disk", name: "disk", http: "http://x/", intervalMs: 10_000 }));
     await first.agent.serviceMaintenance("web", { ...IN, reason: "moving" });
     await first.agent[Symbol.asyncDispose]();
 
-    const { agent } = await startAgent({ folder: place });
+    const { agent } = await startAgent({ folder: dataDir });
     assert.deepEqual(
       agent
         .services()
@@ -49,24 +49,24 @@ describe("what was registered with an agent", () => {
       ["disk"],
     );
     await agent[Symbol.asyncDispose]();
-    assert.deepEqual(await readdir(join(place, "services")), []);
+    assert.deepEqual(await readdir(join(dataDir, "services")), []);
   });
 
-  it("passes over a file that cannot be read", async () => {
-    const place = await folder();
-    const first = await startAgent({ folder: place });
-    await first.agent.registerService(service("web"), ONCE);
+  it("skips a corrupt registration file", async () => {
+    const dataDir = await createTempDir();
+    const first = await startAgent({ folder: dataDir });
+    await first.agent.registerService(service("web"), KEEP_EXISTING_CHECKS);
     await first.agent[Symbol.asyncDispose]();
-    await writeFile(join(place, "services", "0".repeat(64)), "{ torn");
-    const { agent } = await startAgent({ folder: place });
+    await writeFile(join(dataDir, "services", "0".repeat(64)), "{ torn");
+    const { agent } = await startAgent({ folder: dataDir });
     assert.equal(agent.services().length, 1);
   });
 
-  it("loses nothing of a check's state when it is registered anew", async () => {
+  it("preserves a check's state on re-registration", async () => {
     const { agent } = await startAgent();
-    await agent.registerService(service("web", { checks: [TTL] }), ONCE);
+    await agent.registerService(service("web", { checks: [TTL] }), KEEP_EXISTING_CHECKS);
     await agent.report("service:web", "passing", "fine");
-    await agent.registerService(service("web", { port: 81, checks: [TTL] }), ONCE);
+    await agent.registerService(service("web", { port: 81, checks: [TTL] }), KEEP_EXISTING_CHECKS);
     assert.deepEqual(
       agent.checks().map(({ status, output }) => [status, output]),
       [["passing", "fine"]],
@@ -77,9 +77,9 @@ describe("what was registered with an agent", () => {
     );
   });
 
-  it("keeps maintenance when its checks are replaced", async () => {
+  it("preserves maintenance mode when a service's checks are replaced", async () => {
     const { agent } = await startAgent();
-    await agent.registerService(service("web", { checks: [TTL, TTL] }), ONCE);
+    await agent.registerService(service("web", { checks: [TTL, TTL] }), KEEP_EXISTING_CHECKS);
     await agent.serviceMaintenance("web", IN);
     await agent.registerService(service("web", { checks: [TTL] }), { replaceExistingChecks: true });
     assert.deepEqual(
@@ -91,10 +91,10 @@ describe("what was registered with an agent", () => {
     );
   });
 
-  it("gives a check that is named several times the state of the last, and of the one before where there was one", async () => {
+  it("uses the last status of duplicate check IDs, unless the check already exists", async () => {
     const { agent } = await startAgent();
     const several = (...statuses: readonly string[]) =>
-      agent.registerService(service("web", { checks: statuses.map((status) => check({ id: "k", ttlMs: 60_000, status })) }), ONCE);
+      agent.registerService(service("web", { checks: statuses.map((status) => check({ id: "k", ttlMs: 60_000, status })) }), KEEP_EXISTING_CHECKS);
     const status = () => agent.checks()[0]?.status;
     await several("", "warning");
     assert.equal(status(), "warning");
@@ -102,10 +102,10 @@ describe("what was registered with an agent", () => {
     assert.equal(status(), "warning");
   });
 
-  it("leaves a check that stays name and tags of its service as they were; the catalog has them as they are", async () => {
+  it("leaves the old service name and tags on a retained check while updating the catalog", async () => {
     const { agent, clock, catalog } = await startAgent();
-    await agent.registerService(service("web", { id: "w", tags: ["a"], checks: [TTL] }), ONCE);
-    await agent.registerService(service("site", { id: "w", tags: ["b"] }), ONCE);
+    await agent.registerService(service("web", { id: "w", tags: ["a"], checks: [TTL] }), KEEP_EXISTING_CHECKS);
+    await agent.registerService(service("site", { id: "w", tags: ["b"] }), KEEP_EXISTING_CHECKS);
     await clock.pass(0);
     assert.deepEqual(
       agent.checks().map(({ serviceName, serviceTags }) => [serviceName, serviceTags]),
@@ -117,18 +117,21 @@ describe("what was registered with an agent", () => {
     );
   });
 
-  it("has changed nothing when it is refused", async () => {
+  it("changes nothing when a registration is rejected", async () => {
     const { agent } = await startAgent();
     const script = check({ args: ["true"], intervalMs: 1_000 });
-    await assert.rejects(agent.registerService(service("web", { checks: [TTL, script] }), ONCE), /Scripts are disabled on this agent from remote calls/);
+    await assert.rejects(
+      agent.registerService(service("web", { checks: [TTL, script] }), KEEP_EXISTING_CHECKS),
+      /Scripts are disabled on this agent from remote calls/,
+    );
     assert.deepEqual([...agent.services(), ...agent.checks()], []);
   });
 });
 
-describe("a service at a unix socket", () => {
-  it("says so in the catalog", async () => {
+describe("service with a Unix socket path", () => {
+  it("syncs the socket path to the catalog", async () => {
     const { agent, catalog, clock } = await startAgent();
-    await agent.registerService(service("db", { socketPath: "/run/db.sock" }), ONCE);
+    await agent.registerService(service("db", { socketPath: "/run/db.sock" }), KEEP_EXISTING_CHECKS);
     await clock.pass(0);
     assert.deepEqual(
       [...catalog.services.values()].map(({ socketPath }) => socketPath),
@@ -138,10 +141,11 @@ describe("a service at a unix socket", () => {
   });
 });
 
-describe("sidecars (Consul docs, sidecar service registration)", () => {
-  it("get a port of the range, keep it, and are refused when none is left", async () => {
+describe("sidecars", () => {
+  it("allocates a stable port from the range and fails when the range is exhausted", async () => {
     const { agent } = await startAgent();
-    const withSidecar = (name: string) => agent.registerService(service(name, { port: 80, connect: { native: false, sidecar: service("") } }), ONCE);
+    const withSidecar = (name: string) =>
+      agent.registerService(service(name, { port: 80, connect: { native: false, sidecar: service("") } }), KEEP_EXISTING_CHECKS);
     await withSidecar("a");
     await withSidecar("b");
     await withSidecar("a");
@@ -151,9 +155,10 @@ describe("sidecars (Consul docs, sidecar service registration)", () => {
     assert.equal(agent.service("c"), undefined);
   });
 
-  it("get different ports when their services are registered in the same moment, and go before one that comes while they do", async () => {
-    const { agent } = await startAgent({ folder: await folder() });
-    const register = (name: string) => agent.registerService(service(name, { port: 80, connect: { native: false, sidecar: service("") } }), ONCE);
+  it("handles concurrent registrations and deregistrations without port conflicts", async () => {
+    const { agent } = await startAgent({ folder: await createTempDir() });
+    const register = (name: string) =>
+      agent.registerService(service(name, { port: 80, connect: { native: false, sidecar: service("") } }), KEEP_EXISTING_CHECKS);
     await Promise.all([register("a"), register("b")]);
     const ports = (): readonly number[] => agent.services('Kind == "connect-proxy"').map(({ port }) => port);
     assert.deepEqual(ports(), [21_000, 21_001]);
@@ -161,10 +166,10 @@ describe("sidecars (Consul docs, sidecar service registration)", () => {
     assert.equal(ports().length, 2);
   });
 
-  it("keep their kind and what they say of Connect; of the rest only checks and metadata are looked at", async () => {
+  it("preserves the kind and Connect settings, and validates only checks and metadata", async () => {
     const { agent } = await startAgent();
     const withSidecar = (changes: Partial<ServiceDefinition>) =>
-      agent.registerService(service("a", { port: 80, connect: { native: false, sidecar: service("", changes) } }), ONCE);
+      agent.registerService(service("a", { port: 80, connect: { native: false, sidecar: service("", changes) } }), KEEP_EXISTING_CHECKS);
     const proxy = { Upstreams: [{ DestinationName: "" }] };
     await withSidecar({ kind: "mesh-gateway", proxy, weights: { passing: 0, warning: 0 }, connect: { native: true, sidecar: undefined } });
     const made = agent.service("a-sidecar-proxy")?.service;
@@ -175,10 +180,10 @@ describe("sidecars (Consul docs, sidecar service registration)", () => {
     });
   });
 
-  it("go with their service; a service of the same name that came by itself stays", async () => {
+  it("keeps a separately registered service that has a sidecar's name", async () => {
     const { agent } = await startAgent();
-    await agent.registerService(service("a", { port: 80 }), ONCE);
-    await agent.registerService(service("a-sidecar-proxy", { port: 81 }), ONCE);
+    await agent.registerService(service("a", { port: 80 }), KEEP_EXISTING_CHECKS);
+    await agent.registerService(service("a-sidecar-proxy", { port: 81 }), KEEP_EXISTING_CHECKS);
     await agent.deregisterService("a");
     assert.deepEqual(
       agent.services().map(({ id }) => id),
@@ -187,7 +192,7 @@ describe("sidecars (Consul docs, sidecar service registration)", () => {
   });
 });
 
-describe("definitions of the configuration", () => {
+describe("configured definitions", () => {
   const web = {
     name: "web",
     port: 80,
@@ -196,9 +201,9 @@ describe("definitions of the configuration", () => {
     check: { id: "own", ttl: "10s", deregister_critical_service_after: "10m" },
   };
 
-  it("are registered, and read anew: what is said no more goes, what was registered by clients stays", async () => {
+  it("removes dropped definitions on reload and keeps API registrations", async () => {
     const { agent, clock } = await startAgent({ definitions: { services: [web, { name: "db" }], checks: [{ name: "disk", ttl: "10s", status: "passing" }] } });
-    await agent.registerService(service("own"), ONCE);
+    await agent.registerService(service("own"), KEEP_EXISTING_CHECKS);
     await agent.report("own", "passing", "fine");
     assert.deepEqual(agent.service("web")?.service.meta, { my_key: "v" });
     assert.deepEqual(agent.service("web")?.service.taggedAddresses?.["lan"], { address: "10.0.0.2", port: 1 });
@@ -212,25 +217,25 @@ describe("definitions of the configuration", () => {
       agent.checks().map(({ checkId, status }) => `${checkId} ${status}`),
       ["own passing"],
     );
-    await clock.pass(4_000); // its time has gone on: reading anew is no report
+    await clock.pass(4_000); // a reload does not reset the TTL
     assert.deepEqual(
       agent.checks().map(({ status }) => status),
       ["critical"],
     );
   });
 
-  it("go before what was kept of a client's under the same id", async () => {
-    const place = await folder();
-    const first = await startAgent({ folder: place });
-    await first.agent.registerService(service("web", { port: 1 }), ONCE);
+  it("overrides a persisted registration with the same ID", async () => {
+    const dataDir = await createTempDir();
+    const first = await startAgent({ folder: dataDir });
+    await first.agent.registerService(service("web", { port: 1 }), KEEP_EXISTING_CHECKS);
     await first.agent[Symbol.asyncDispose]();
-    const { agent } = await startAgent({ folder: place, definitions: { services: [web], checks: [] } });
+    const { agent } = await startAgent({ folder: dataDir, definitions: { services: [web], checks: [] } });
     assert.equal(agent.service("web")?.service.port, 80);
     await agent[Symbol.asyncDispose]();
-    assert.deepEqual(await readdir(join(place, "services")), []);
+    assert.deepEqual(await readdir(join(dataDir, "services")), []);
   });
 
-  it("that are at fault are passed over", async () => {
+  it("skips invalid definitions that are not fatal", async () => {
     const { agent } = await startAgent({
       definitions: { services: [{ port: 80 }, { name: "ok" }, { name: "nowhere", address: "0.0.0.0" }], checks: [{ name: "z", ttl: "1s", status: "bogus" }] },
     });
@@ -244,9 +249,9 @@ describe("definitions of the configuration", () => {
     [[{ name: "a", check: { name: "c" } }], [], 'Failed to validate checks for service "a": TTL must be > 0 for TTL checks'],
     [[{ name: "a", check: { args: ["true"], interval: "1s" } }], [], 'Failed to register service "a": Scripts are disabled on this agent; to enable'],
   ];
-  for (const [services, checks, words] of fatal) {
-    it(`end the start where Consul's ends: ${words}`, async () => {
-      await assert.rejects(startAgent({ definitions: { services, checks } }), (error: Error) => error.message.startsWith(words));
+  for (const [services, checks, message] of fatal) {
+    it(`fails startup as Consul does: ${message}`, async () => {
+      await assert.rejects(startAgent({ definitions: { services, checks } }), (error: Error) => error.message.startsWith(message));
     });
   }
 });

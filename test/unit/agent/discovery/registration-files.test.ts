@@ -5,20 +5,20 @@ import type { Files } from "../../../../src/lib/platform/index.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";
 import { service } from "./support.ts";
 
-/** A disk that does nothing before it is let: what was done to it, in order. */
-class WaitingDisk {
+/** A fake disk that holds operations until they are released, and records their order. */
+class BlockingDisk {
   readonly done: string[] = [];
   readonly content = new Map<string, string>();
   #waiting: (() => void)[] = [];
 
   readonly files = {
     makeFolder: () => Promise.resolve(),
-    replace: (path: string, content: Uint8Array) => this.#turn("write", () => this.content.set(path, Buffer.from(content).toString())),
-    remove: (path: string) => this.#turn("remove", () => this.content.delete(path)),
+    replace: (path: string, content: Uint8Array) => this.#enqueue("write", () => this.content.set(path, Buffer.from(content).toString())),
+    remove: (path: string) => this.#enqueue("remove", () => this.content.delete(path)),
   } as unknown as Files;
 
-  /** Lets everything through that waits, and what comes of it. */
-  async letAll(): Promise<void> {
+  /** Releases all pending operations, including those that they trigger. */
+  async releaseAll(): Promise<void> {
     for (let idle = 0; idle < 3; idle++) {
       await new Promise((resolve) => setImmediate(resolve));
       const waiting = this.#waiting;
@@ -28,7 +28,7 @@ class WaitingDisk {
     }
   }
 
-  #turn(what: string, run: () => void): Promise<void> {
+  #enqueue(what: string, run: () => void): Promise<void> {
     return new Promise((resolve) => {
       this.#waiting.push(() => {
         run();
@@ -39,28 +39,32 @@ class WaitingDisk {
   }
 }
 
-const kept = (tag: string) => ({ definition: service("web", { tags: [tag] }), checks: [], sidecar: false, at: 0, checksAt: [] });
+const persistedService = (tag: string) => ({ definition: service("web", { tags: [tag] }), checks: [], sidecar: false, at: 0, checksAt: [] });
 
 describe("RegistrationFiles", () => {
-  it("writes the last of several saves, in one write behind the one under way", async () => {
-    const disk = new WaitingDisk();
+  it("coalesces saves made during a write into one further write", async () => {
+    const disk = new BlockingDisk();
     const registrationFiles = new RegistrationFiles({ folder: "d", files: disk.files, logger: new TestLog().logger });
-    const saved = Promise.all([registrationFiles.saveService("web", kept("one"))]);
+    const saved = Promise.all([registrationFiles.saveService("web", persistedService("one"))]);
     await new Promise((resolve) => setImmediate(resolve));
-    const later = Promise.all(["two", "three", "four"].map((tag) => registrationFiles.saveService("web", kept(tag))));
-    await disk.letAll();
+    const later = Promise.all(["two", "three", "four"].map((tag) => registrationFiles.saveService("web", persistedService(tag))));
+    await disk.releaseAll();
     await Promise.all([saved, later]);
     assert.deepEqual(disk.done, ["write", "write"]);
     assert.match([...disk.content.values()].join(), /"four"/);
   });
 
-  it("keeps what is saved after it was forgotten, however slow the disk is", async () => {
-    const disk = new WaitingDisk();
+  it("keeps a save that follows a delete on a slow disk", async () => {
+    const disk = new BlockingDisk();
     const registrationFiles = new RegistrationFiles({ folder: "d", files: disk.files, logger: new TestLog().logger });
-    const all = [registrationFiles.saveService("web", kept("one"))];
+    const all = [registrationFiles.saveService("web", persistedService("one"))];
     await new Promise((resolve) => setImmediate(resolve));
-    all.push(registrationFiles.saveService("web", kept("two")), registrationFiles.forgetService("web"), registrationFiles.saveService("web", kept("three")));
-    await disk.letAll();
+    all.push(
+      registrationFiles.saveService("web", persistedService("two")),
+      registrationFiles.deleteService("web"),
+      registrationFiles.saveService("web", persistedService("three")),
+    );
+    await disk.releaseAll();
     await Promise.all(all);
     assert.match([...disk.content.values()].join(), /"three"/);
     await registrationFiles[Symbol.asyncDispose]();

@@ -10,8 +10,8 @@ import type { Backend, RequestOf } from "../../../../src/model/index.ts";
 import { isAlive, removeFolder, scratchFolder } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 
-/** A store of keys that one session holds; `gone`: the session has ended. */
-class Keys {
+/** A fake KV store whose keys are locked by one session. Set `gone` to end the session. */
+class FakeKvStore {
   readonly values = new Map<string, string>();
   gone = false;
   readonly backend: Pick<Backend, "call"> = { call: ((method: string, request: unknown) => this.#call(method, request)) as Backend["call"] };
@@ -38,7 +38,7 @@ class Keys {
 
 describe("RemoteExec", () => {
   let scope: Scope;
-  let keys: Keys;
+  let keys: FakeKvStore;
   let folder = "";
   let exec: RemoteExec;
   const log: string[] = [];
@@ -47,7 +47,7 @@ describe("RemoteExec", () => {
     scope = new Scope();
     folder = scratchFolder("exec");
     log.length = 0;
-    keys = new Keys();
+    keys = new FakeKvStore();
     const platform = realPlatform(scope, { log: { level: "trace", write: (text) => void log.push(text) } });
     exec = scope.use(
       new RemoteExec({ nodeName: "n1", backend: keys.backend, clock: platform.clock, processes: platform.processes, logger: platform.log.logger }),
@@ -58,23 +58,23 @@ describe("RemoteExec", () => {
     removeFolder(folder);
   });
 
-  const ask = (job: object | string, id = "e1"): void => {
+  const submitJob = (job: object | string, id = "e1"): void => {
     keys.values.set("_rexec/s1/job", typeof job === "string" ? job : JSON.stringify({ Command: "", Args: null, Script: null, Wait: 2_000_000_000, ...job }));
-    exec.take({ id, payload: Buffer.from(JSON.stringify({ Prefix: "_rexec", Session: "s1" })) });
+    exec.handleEvent({ id, payload: Buffer.from(JSON.stringify({ Prefix: "_rexec", Session: "s1" })) });
   };
-  const exitCode = (): Promise<string> => until("the exit code is there", () => keys.values.get("_rexec/s1/n1/exit"));
+  const exitCode = (): Promise<string> => until("the exit code is written", () => keys.values.get("_rexec/s1/n1/exit"));
 
   const jobs: readonly (readonly [what: string, job: object, output: string, code: string])[] = [
-    ["a line for the shell", { Command: "echo $((1 + 2)); echo err >&2" }, "3\nerr\n", "0"],
+    ["a shell command", { Command: "echo $((1 + 2)); echo err >&2" }, "3\nerr\n", "0"],
     ["a program with arguments", { Args: ["/bin/echo", "a  b", "$HOME"] }, "a  b $HOME\n", "0"],
     ["a script", { Script: Buffer.from("#!/bin/sh\necho from script\nexit 4\n").toString("base64") }, "from script\n", "4"],
-    ["a failure", { Command: "exit 3" }, "", "3"],
-    ["what cannot be started", { Args: ["/nosuch"] }, "", "255"],
-    ["what a signal ends", { Command: "kill -9 $$" }, "", "-1"],
+    ["a failing command", { Command: "exit 3" }, "", "3"],
+    ["a command that cannot start", { Args: ["/nosuch"] }, "", "255"],
+    ["a command killed by a signal", { Command: "kill -9 $$" }, "", "-1"],
   ];
   for (const [what, job, output, code] of jobs) {
-    it(`acknowledges ${what}, sends its output and its exit code`, async () => {
-      ask(job);
+    it(`acknowledges ${what} and sends its output and exit code`, async () => {
+      submitJob(job);
 
       assert.equal(await exitCode(), code);
       assert.equal(keys.values.get("_rexec/s1/n1/ack"), "");
@@ -82,50 +82,50 @@ describe("RemoteExec", () => {
     });
   }
 
-  it("sends a long output whole, in pieces of 4 KiB", async () => {
-    ask({ Command: "seq 1 40000" });
+  it("sends long output completely in 4 KiB chunks", async () => {
+    submitJob({ Command: "seq 1 40000" });
     await exitCode();
 
     assert.equal(keys.output, Array.from({ length: 40_000 }, (_, at) => `${at + 1}\n`).join(""));
     assert.ok(Math.max(...[...keys.values.values()].map((value) => value.length)) <= 4_096);
   });
 
-  it("shows that it lives while there is no output", async () => {
-    ask({ Command: `while [ ! -e ${join(folder, "go")} ]; do sleep 0.02; done`, Wait: 100_000_000 });
-    await until("two signs of life", () => keys.values.has("_rexec/s1/n1/out/00001"));
+  it("sends heartbeats while there is no output", async () => {
+    submitJob({ Command: `while [ ! -e ${join(folder, "go")} ]; do sleep 0.02; done`, Wait: 100_000_000 });
+    await until("two heartbeats are sent", () => keys.values.has("_rexec/s1/n1/out/00001"));
 
     assert.equal(keys.output, "");
     await scope[Symbol.asyncDispose]();
   });
 
-  it("ends the program when the session has ended, or the agent", async () => {
+  it("kills the command when the session ends or the agent stops", async () => {
     const sleeper = (name: string): string => `sleep 300 & echo $! > ${join(folder, name)}; wait`;
-    ask({ Command: sleeper("a"), Wait: 100_000_000 }, "e1");
-    await until("it runs", () => existsSync(join(folder, "a")) && readFileSync(join(folder, "a"), "utf8").endsWith("\n"));
+    submitJob({ Command: sleeper("a"), Wait: 100_000_000 }, "e1");
+    await until("the first command is running", () => existsSync(join(folder, "a")) && readFileSync(join(folder, "a"), "utf8").endsWith("\n"));
     keys.gone = true;
-    await until("it has ended", () => !isAlive(Number(readFileSync(join(folder, "a"), "utf8"))));
+    await until("the first command has exited", () => !isAlive(Number(readFileSync(join(folder, "a"), "utf8"))));
 
     keys.gone = false;
-    ask({ Command: sleeper("b") }, "e2");
-    await until("another one runs", () => existsSync(join(folder, "b")) && readFileSync(join(folder, "b"), "utf8").endsWith("\n"));
+    submitJob({ Command: sleeper("b") }, "e2");
+    await until("the second command is running", () => existsSync(join(folder, "b")) && readFileSync(join(folder, "b"), "utf8").endsWith("\n"));
     await scope[Symbol.asyncDispose]();
-    await until("it has ended as well", () => !isAlive(Number(readFileSync(join(folder, "b"), "utf8"))));
+    await until("the second command has exited", () => !isAlive(Number(readFileSync(join(folder, "b"), "utf8"))));
   });
 
-  it("runs nothing for an event or a job that cannot be read, and says so", async () => {
-    exec.take({ id: "e1", payload: Buffer.from("{") });
-    exec.take({ id: "e2", payload: Buffer.from('{"Prefix":"_rexec","Session":"s9"}') });
-    ask("[]", "e3");
-    ask({ Args: [1] }, "e4");
+  it("logs an error and runs nothing for a malformed event or job", async () => {
+    exec.handleEvent({ id: "e1", payload: Buffer.from("{") });
+    exec.handleEvent({ id: "e2", payload: Buffer.from('{"Prefix":"_rexec","Session":"s9"}') });
+    submitJob("[]", "e3");
+    submitJob({ Args: [1] }, "e4");
 
-    await until("all are told", () => log.filter((line) => line.includes("[ERROR]")).length === 4);
+    await until("all errors are logged", () => log.filter((line) => line.includes("[ERROR]")).length === 4);
     assert.equal([...keys.values.keys()].join(" "), "_rexec/s1/job");
   });
 
-  it("takes 32 at once and no more", async () => {
-    for (let at = 0; at < 33; at++) ask({ Command: "true" }, `e${at}`);
+  it("runs at most 32 jobs concurrently", async () => {
+    for (let at = 0; at < 33; at++) submitJob({ Command: "true" }, `e${at}`);
 
     await exitCode();
-    assert.equal(log.filter((line) => line.includes("Too many remote execs")).length, 1);
+    assert.equal(log.filter((line) => line.includes("Too many concurrent remote execs")).length, 1);
   });
 });

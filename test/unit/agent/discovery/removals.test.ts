@@ -1,223 +1,223 @@
 import { describe, it } from "node:test";
-import { Place } from "./place.ts";
-import { check, ONCE, service } from "./support.ts";
+import { RemovalFixture } from "./removal-fixture.ts";
+import { check, KEEP_EXISTING_CHECKS, service } from "./support.ts";
 
 const beat = check({ id: "beat", name: "beat", ttlMs: 600_000 });
 const WEB = service("web", { port: 80, checks: [beat] });
 const DISK = check({ id: "disk", name: "disk", ttlMs: 600_000 });
 
-async function placeWithWeb(clockOffsetMs = 0): Promise<Place> {
-  const place = await Place.make();
-  place.clockOffsetMs = clockOffsetMs;
-  await place.start();
-  await place.agent.registerService(WEB, ONCE);
-  await place.agent.registerCheck(DISK);
-  await place.clock.pass(0);
-  await place.comesTo("here beat,disk,web; there beat,disk,web; files 2");
-  return place;
+async function startWithWebService(clockOffsetMs = 0): Promise<RemovalFixture> {
+  const fixture = await RemovalFixture.create();
+  fixture.clockOffsetMs = clockOffsetMs;
+  await fixture.start();
+  await fixture.agent.registerService(WEB, KEEP_EXISTING_CHECKS);
+  await fixture.agent.registerCheck(DISK);
+  await fixture.clock.pass(0);
+  await fixture.waitForState("here beat,disk,web; there beat,disk,web; files 2");
+  return fixture;
 }
 
 const ALL = "here beat,disk,web; there beat,disk,web; files 2";
 const NO_WEB = "here disk; there disk; files 1";
 const NO_DISK = "here beat,web; there beat,web; files 1";
 
-describe("what somebody took out of the catalog", () => {
-  it("does not come back where its agent never heard that it had been written", async () => {
-    const place = await Place.make();
-    await place.start();
-    await place.agent.registerCheck(DISK);
-    await place.clock.pass(0);
-    place.mute = true;
-    await place.agent.registerService(WEB, ONCE);
-    await place.remove({ serviceId: "web" });
-    place.mute = false;
-    await place.fullSync();
-    await place.comesTo(NO_WEB);
+describe("removal from the catalog", () => {
+  it("does not restore a service whose registration response was lost", async () => {
+    const fixture = await RemovalFixture.create();
+    await fixture.start();
+    await fixture.agent.registerCheck(DISK);
+    await fixture.clock.pass(0);
+    fixture.mute = true;
+    await fixture.agent.registerService(WEB, KEEP_EXISTING_CHECKS);
+    await fixture.remove({ serviceId: "web" });
+    fixture.mute = false;
+    await fixture.fullSync();
+    await fixture.waitForState(NO_WEB);
   });
 
-  it("goes with the next full sync where its agent was not told", async () => {
-    const place = await placeWithWeb();
-    await place.remove({ serviceId: "web" });
-    await place.fullSync();
-    await place.comesTo(NO_WEB);
+  it("drops the service at the next full sync if the agent was not notified", async () => {
+    const fixture = await startWithWebService();
+    await fixture.remove({ serviceId: "web" });
+    await fixture.fullSync();
+    await fixture.waitForState(NO_WEB);
   });
 
-  it("goes at once where its agent is told, and only that", async () => {
-    const place = await placeWithWeb();
-    await place.remove({ serviceId: "web" });
-    place.agent.doubt({ serviceId: "web", checkId: "" });
-    place.agent.doubt({ serviceId: "nobody", checkId: "" });
-    place.agent.doubt({ serviceId: "", checkId: "disk" });
-    await place.clock.pass(0);
-    await place.comesTo(NO_WEB);
+  it("immediately drops only the removed service if the agent is notified", async () => {
+    const fixture = await startWithWebService();
+    await fixture.remove({ serviceId: "web" });
+    fixture.agent.verifyRemoval({ serviceId: "web", checkId: "" });
+    fixture.agent.verifyRemoval({ serviceId: "nobody", checkId: "" });
+    fixture.agent.verifyRemoval({ serviceId: "", checkId: "disk" });
+    await fixture.clock.pass(0);
+    await fixture.waitForState(NO_WEB);
   });
 
   for (const restarts of [false, true]) {
-    it(`stays when it was registered anew and a snapshot from between is restored${restarts ? ", also after a restart" : ""}`, async () => {
-      const place = await placeWithWeb();
-      for (const what of [{ serviceId: "web" }, { checkId: "disk" }]) await place.remove(what);
-      await place.fullSync();
-      const restore = place.saved();
-      await place.clock.pass(1_000);
-      await place.agent.registerService(WEB, ONCE);
-      await place.agent.registerCheck(DISK);
-      await place.comesTo(ALL);
-      if (restarts) await place.restart();
+    it(`keeps a re-registered service when an earlier snapshot is restored${restarts ? ", across a restart" : ""}`, async () => {
+      const fixture = await startWithWebService();
+      for (const what of [{ serviceId: "web" }, { checkId: "disk" }]) await fixture.remove(what);
+      await fixture.fullSync();
+      const restore = fixture.takeSnapshot();
+      await fixture.clock.pass(1_000);
+      await fixture.agent.registerService(WEB, KEEP_EXISTING_CHECKS);
+      await fixture.agent.registerCheck(DISK);
+      await fixture.waitForState(ALL);
+      if (restarts) await fixture.restart();
       restore();
-      await place.fullSync();
-      await place.comesTo(ALL);
-      await place.remove({ serviceId: "web" });
-      await place.fullSync();
-      await place.comesTo(NO_WEB);
+      await fixture.fullSync();
+      await fixture.waitForState(ALL);
+      await fixture.remove({ serviceId: "web" });
+      await fixture.fullSync();
+      await fixture.waitForState(NO_WEB);
     });
   }
 
-  it("goes when a snapshot from after its removal is restored, and its agent was away", async () => {
-    const place = await placeWithWeb();
-    await place.stop();
-    await place.remove({ serviceId: "web" });
-    place.saved()();
-    await place.start();
-    await place.comesTo(NO_WEB);
+  it("drops the service when a later snapshot is restored while the agent is down", async () => {
+    const fixture = await startWithWebService();
+    await fixture.stop();
+    await fixture.remove({ serviceId: "web" });
+    fixture.takeSnapshot()();
+    await fixture.start();
+    await fixture.waitForState(NO_WEB);
   });
 
-  it("is not taken out here because somebody says so", async () => {
-    const place = await placeWithWeb();
-    place.agent.doubt({ serviceId: "web", checkId: "" });
-    await place.fullSync();
-    await place.comesTo(ALL);
+  it("keeps the service after a false removal notification", async () => {
+    const fixture = await startWithWebService();
+    fixture.agent.verifyRemoval({ serviceId: "web", checkId: "" });
+    await fixture.fullSync();
+    await fixture.waitForState(ALL);
   });
 
-  it("does not come back with an agent that was down meanwhile, nor after its next restarts", async () => {
-    const place = await placeWithWeb();
-    await place.stop();
-    await place.remove({ serviceId: "web" });
-    await place.start();
-    await place.fullSync();
-    await place.comesTo(NO_WEB);
-    await place.restart();
-    await place.fullSync();
-    await place.comesTo(NO_WEB);
+  it("does not restore a service that was removed while the agent was down", async () => {
+    const fixture = await startWithWebService();
+    await fixture.stop();
+    await fixture.remove({ serviceId: "web" });
+    await fixture.start();
+    await fixture.fullSync();
+    await fixture.waitForState(NO_WEB);
+    await fixture.restart();
+    await fixture.fullSync();
+    await fixture.waitForState(NO_WEB);
   });
 
-  it("does not come back with an agent that was cut off, nor when a check of it changes first", async () => {
-    const place = await placeWithWeb();
-    place.cut = true;
-    await place.remove({ serviceId: "web" });
-    place.cut = false;
-    await place.agent.report("beat", "passing", "fine");
-    await place.clock.pass(0);
-    await place.comesTo(NO_WEB);
+  it("does not restore a service that was removed during a partition when its check changes", async () => {
+    const fixture = await startWithWebService();
+    fixture.cut = true;
+    await fixture.remove({ serviceId: "web" });
+    fixture.cut = false;
+    await fixture.agent.report("beat", "passing", "fine");
+    await fixture.clock.pass(0);
+    await fixture.waitForState(NO_WEB);
   });
 
-  it("may be a check alone, of the node or of a service", async () => {
-    const place = await placeWithWeb();
-    await place.stop();
-    await place.remove({ checkId: "disk" });
-    await place.start();
-    await place.fullSync();
-    await place.comesTo(NO_DISK);
-    await place.remove({ checkId: "beat" });
-    await place.agent.report("beat", "passing", "fine");
-    await place.clock.pass(0);
-    await place.comesTo("here web; there web; files 1");
-    await place.restart();
-    await place.fullSync();
-    await place.comesTo("here web; there web; files 1");
+  it("drops an individually removed node check or service check", async () => {
+    const fixture = await startWithWebService();
+    await fixture.stop();
+    await fixture.remove({ checkId: "disk" });
+    await fixture.start();
+    await fixture.fullSync();
+    await fixture.waitForState(NO_DISK);
+    await fixture.remove({ checkId: "beat" });
+    await fixture.agent.report("beat", "passing", "fine");
+    await fixture.clock.pass(0);
+    await fixture.waitForState("here web; there web; files 1");
+    await fixture.restart();
+    await fixture.fullSync();
+    await fixture.waitForState("here web; there web; files 1");
   });
 
-  it("comes back with its node where the whole node was taken out", async () => {
-    const place = await placeWithWeb();
-    await place.stop();
-    place.removeNode();
-    await place.start();
-    await place.fullSync();
-    await place.comesTo(ALL);
+  it("restores all registrations when the whole node was removed", async () => {
+    const fixture = await startWithWebService();
+    await fixture.stop();
+    fixture.removeNode();
+    await fixture.start();
+    await fixture.fullSync();
+    await fixture.waitForState(ALL);
   });
 
-  it("stays away also when its node is taken out afterwards", async () => {
-    const place = await placeWithWeb();
-    await place.stop();
-    await place.remove({ serviceId: "web" });
-    place.removeNode();
-    await place.start();
-    await place.fullSync();
-    await place.comesTo(NO_WEB);
+  it("does not restore a removed service when its node is removed afterwards", async () => {
+    const fixture = await startWithWebService();
+    await fixture.stop();
+    await fixture.remove({ serviceId: "web" });
+    fixture.removeNode();
+    await fixture.start();
+    await fixture.fullSync();
+    await fixture.waitForState(NO_WEB);
   });
 
-  it("takes its sidecar with it", async () => {
-    const place = await Place.make();
-    await place.start();
-    await place.agent.registerService(service("web", { connect: { native: false, sidecar: service("") } }), ONCE);
-    await place.clock.pass(0);
-    await place.stop();
-    await place.remove({ serviceId: "web" });
-    await place.start();
-    await place.fullSync();
-    await place.comesTo("here -; there -; files 0");
+  it("drops the sidecar along with its service", async () => {
+    const fixture = await RemovalFixture.create();
+    await fixture.start();
+    await fixture.agent.registerService(service("web", { connect: { native: false, sidecar: service("") } }), KEEP_EXISTING_CHECKS);
+    await fixture.clock.pass(0);
+    await fixture.stop();
+    await fixture.remove({ serviceId: "web" });
+    await fixture.start();
+    await fixture.fullSync();
+    await fixture.waitForState("here -; there -; files 0");
   });
 });
 
-describe("a registration that comes after a removal", () => {
-  it("wins: while the agent is cut off, also when it is the same, and over a restart", async () => {
+describe("registration after a removal", () => {
+  it("takes precedence across a partition and a restart, even if unchanged", async () => {
     for (const again of [WEB, { ...WEB, port: 81 }]) {
-      const place = await placeWithWeb();
-      place.cut = true;
-      await place.remove({ serviceId: "web" });
-      await place.agent.registerService(again, ONCE);
-      await place.restart();
-      place.cut = false;
-      await place.fullSync();
-      await place.comesTo(ALL);
+      const fixture = await startWithWebService();
+      fixture.cut = true;
+      await fixture.remove({ serviceId: "web" });
+      await fixture.agent.registerService(again, KEEP_EXISTING_CHECKS);
+      await fixture.restart();
+      fixture.cut = false;
+      await fixture.fullSync();
+      await fixture.waitForState(ALL);
     }
   });
 
-  it("wins before the agent has heard of the removal", async () => {
-    const place = await placeWithWeb();
-    await place.remove({ serviceId: "web" });
-    await place.agent.registerService(WEB, ONCE);
-    place.agent.doubt({ serviceId: "web", checkId: "" });
-    await place.fullSync();
-    await place.comesTo(ALL);
+  it("takes precedence when the agent has not yet learned of the removal", async () => {
+    const fixture = await startWithWebService();
+    await fixture.remove({ serviceId: "web" });
+    await fixture.agent.registerService(WEB, KEEP_EXISTING_CHECKS);
+    fixture.agent.verifyRemoval({ serviceId: "web", checkId: "" });
+    await fixture.fullSync();
+    await fixture.waitForState(ALL);
   });
 
-  it("can be removed once more", async () => {
-    const place = await placeWithWeb();
+  it("can be removed again", async () => {
+    const fixture = await startWithWebService();
     for (let round = 0; round < 3; round++) {
-      await place.remove({ serviceId: "web" });
-      await place.fullSync();
-      await place.comesTo(NO_WEB);
-      await place.agent.registerService(WEB, ONCE);
-      await place.clock.pass(0);
-      await place.comesTo(ALL);
+      await fixture.remove({ serviceId: "web" });
+      await fixture.fullSync();
+      await fixture.waitForState(NO_WEB);
+      await fixture.agent.registerService(WEB, KEEP_EXISTING_CHECKS);
+      await fixture.clock.pass(0);
+      await fixture.waitForState(ALL);
     }
   });
 
-  it("may be of a check alone", async () => {
-    const place = await placeWithWeb();
-    place.cut = true;
-    await place.remove({ checkId: "beat" });
-    await place.agent.registerCheck({ ...beat, serviceId: "web" });
-    await place.restart();
-    place.cut = false;
-    await place.fullSync();
-    await place.comesTo(ALL);
+  it("takes precedence for an individual check", async () => {
+    const fixture = await startWithWebService();
+    fixture.cut = true;
+    await fixture.remove({ checkId: "beat" });
+    await fixture.agent.registerCheck({ ...beat, serviceId: "web" });
+    await fixture.restart();
+    fixture.cut = false;
+    await fixture.fullSync();
+    await fixture.waitForState(ALL);
   });
 
-  it("is what the configuration says, whenever it is read", async () => {
-    const place = await Place.make();
-    const said = [{ name: "web" }];
-    await place.start(said);
-    await place.remove({ serviceId: "web" });
-    await place.fullSync();
-    await place.comesTo("here -; there -; files 0");
-    await place.agent.configure({ services: said, checks: [] });
-    await place.clock.pass(0);
-    await place.comesTo("here web; there web; files 0");
-    await place.stop();
-    await place.remove({ serviceId: "web" });
-    await place.start(said);
-    await place.comesTo("here web; there web; files 0");
+  it("restores a configured service on reload and on restart", async () => {
+    const fixture = await RemovalFixture.create();
+    const definitions = [{ name: "web" }];
+    await fixture.start(definitions);
+    await fixture.remove({ serviceId: "web" });
+    await fixture.fullSync();
+    await fixture.waitForState("here -; there -; files 0");
+    await fixture.agent.configure({ services: definitions, checks: [] });
+    await fixture.clock.pass(0);
+    await fixture.waitForState("here web; there web; files 0");
+    await fixture.stop();
+    await fixture.remove({ serviceId: "web" });
+    await fixture.start(definitions);
+    await fixture.waitForState("here web; there web; files 0");
   });
 });
 
@@ -227,36 +227,36 @@ for (const offsetMs of [-3_600_000, 3_600_000]) {
       const suffix = restarts ? ", across a restart" : "";
 
       it(`keeps a service and a check that are registered again after their removal${suffix}`, async () => {
-        const place = await placeWithWeb(offsetMs);
-        place.cut = restarts;
-        for (const what of [{ serviceId: "web" }, { checkId: "disk" }]) await place.remove(what);
-        await place.agent.registerService(WEB, ONCE);
-        await place.agent.registerCheck(DISK);
-        if (restarts) await place.restart();
-        place.cut = false;
-        await place.fullSync();
-        await place.comesTo(ALL);
+        const fixture = await startWithWebService(offsetMs);
+        fixture.cut = restarts;
+        for (const what of [{ serviceId: "web" }, { checkId: "disk" }]) await fixture.remove(what);
+        await fixture.agent.registerService(WEB, KEEP_EXISTING_CHECKS);
+        await fixture.agent.registerCheck(DISK);
+        if (restarts) await fixture.restart();
+        fixture.cut = false;
+        await fixture.fullSync();
+        await fixture.waitForState(ALL);
       });
 
       it(`drops a service that is removed after it was registered again${suffix}`, async () => {
-        const place = await placeWithWeb(offsetMs);
-        await place.agent.registerService(WEB, ONCE);
-        await place.remove({ serviceId: "web" });
-        if (restarts) await place.restart();
-        await place.fullSync();
-        await place.comesTo(NO_WEB);
+        const fixture = await startWithWebService(offsetMs);
+        await fixture.agent.registerService(WEB, KEEP_EXISTING_CHECKS);
+        await fixture.remove({ serviceId: "web" });
+        if (restarts) await fixture.restart();
+        await fixture.fullSync();
+        await fixture.waitForState(NO_WEB);
       });
     }
 
     it("keeps a service that was registered after the removal in a restored snapshot", async () => {
-      const place = await placeWithWeb(offsetMs);
-      await place.remove({ serviceId: "web" });
-      const restore = place.saved();
-      await place.agent.registerService(WEB, ONCE);
-      await place.comesTo(ALL);
+      const fixture = await startWithWebService(offsetMs);
+      await fixture.remove({ serviceId: "web" });
+      const restore = fixture.takeSnapshot();
+      await fixture.agent.registerService(WEB, KEEP_EXISTING_CHECKS);
+      await fixture.waitForState(ALL);
       restore();
-      await place.fullSync();
-      await place.comesTo(ALL);
+      await fixture.fullSync();
+      await fixture.waitForState(ALL);
     });
   });
 }

@@ -1,25 +1,25 @@
 import { LocalAgent, type LocalAgentOptions, type LocalAgentSettings } from "../../../../src/agent/discovery/index.ts";
-import { NO_CHECK } from "../../../../src/agent/discovery/sidecar.ts";
+import { EMPTY_CHECK_DEFINITION } from "../../../../src/agent/discovery/sidecar.ts";
 import { RealFiles } from "../../../../src/lib/platform/files.ts";
 import type { Network, ProcessRequest, ProcessResult, WebAnswer, WebRequest } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { Backend, CatalogNode, Check, CheckDefinition, RequestOf, ServiceDefinition, ServiceInstance } from "../../../../src/model/index.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";
-import { TurnedClock } from "./turned-clock.ts";
+import { SteppedClock } from "./stepped-clock.ts";
 
 type Unindexed<T> = Omit<T, "createIndex" | "modifyIndex">;
 
-/** The part of a catalog that one agent sees, and what was written to it. */
+/** A fake catalog for a single node that records its writes. */
 export class OneNodeCatalog {
   node: Unindexed<CatalogNode> | undefined;
   readonly services = new Map<string, Unindexed<ServiceInstance>>();
   readonly checks = new Map<string, Unindexed<Check>>();
   readonly writes: string[] = [];
-  /** Refuses everything while it is set. */
+  /** If set, every call fails with this error. */
   fault: KvorumError | undefined;
-  /** Nothing is answered before it. */
+  /** If set, calls block until it resolves. */
   held: Promise<void> | undefined;
-  /** Called with every question. */
+  /** Called on every request. */
   asked: () => void = () => undefined;
 
   readonly backend: Pick<Backend, "call"> = {
@@ -27,11 +27,11 @@ export class OneNodeCatalog {
       await this.held;
       this.asked();
       if (this.fault !== undefined) throw this.fault;
-      return this.#answer(method, request);
+      return this.#handle(method, request);
     }) as Backend["call"],
   };
 
-  #answer(method: string, request: never): unknown {
+  #handle(method: string, request: never): unknown {
     const meta = { index: 1, lastContactMs: 0, knownLeader: true };
     switch (method) {
       case "Catalog.NodeServices":
@@ -43,7 +43,7 @@ export class OneNodeCatalog {
       case "Catalog.Deregister":
         return this.#deregister(request);
       default:
-        throw new KvorumError("internal", `No test asks ${method}`);
+        throw new KvorumError("internal", `Unexpected RPC method ${method}`);
     }
   }
 
@@ -80,19 +80,22 @@ const SETTINGS: LocalAgentSettings = {
   sidecarPorts: { min: 21_000, max: 21_001 },
 };
 
-export interface World {
+export interface AgentFixture {
   readonly agent: LocalAgent;
   readonly catalog: OneNodeCatalog;
-  readonly clock: TurnedClock;
+  readonly clock: SteppedClock;
 }
 
-/** An agent whose clock the test turns, with a catalog of its own. Chance always says 0: nothing is put off. */
+/**
+ * Starts an agent with a manual clock and a fake catalog. Random numbers default to 0, so there is
+ * no jitter.
+ */
 export async function startAgent(
   options: {
     readonly catalog?: OneNodeCatalog;
-    /** Asked in place of the catalog. */
+    /** Replaces the fake catalog. */
     readonly backend?: Pick<Backend, "call">;
-    readonly clock?: TurnedClock;
+    readonly clock?: SteppedClock;
     readonly folder?: string;
     readonly settings?: Partial<LocalAgentSettings>;
     readonly definitions?: LocalAgentOptions["definitions"];
@@ -101,9 +104,9 @@ export async function startAgent(
     readonly run?: (command: readonly string[], request: ProcessRequest) => Promise<ProcessResult>;
     readonly int?: (below: number) => number;
   } = {},
-): Promise<World> {
+): Promise<AgentFixture> {
   const catalog = options.catalog ?? new OneNodeCatalog();
-  const clock = options.clock ?? new TurnedClock();
+  const clock = options.clock ?? new SteppedClock();
   const empty = { kept: Buffer.alloc(0), totalBytes: 0 };
   const agent = await LocalAgent.start({
     node: NODE,
@@ -114,7 +117,7 @@ export async function startAgent(
     platform: {
       clock,
       random: { int: options.int ?? (() => 0), bytes: (count) => new Uint8Array(count) },
-      network: {} as Network, // no check of these tests connects
+      network: {} as Network, // no check in these tests opens a connection
       files: new RealFiles(),
       web: { ask: async (request) => ({ status: 200, statusText: "OK", body: empty, ...(await options.web?.(request.url, request)) }) },
       ...(options.run === undefined
@@ -156,7 +159,7 @@ export function service(name: string, changes: Partial<ServiceDefinition> = {}):
 }
 
 export function check(changes: Partial<CheckDefinition>): CheckDefinition {
-  return { ...NO_CHECK, ...changes };
+  return { ...EMPTY_CHECK_DEFINITION, ...changes };
 }
 
-export const ONCE = { replaceExistingChecks: false } as const;
+export const KEEP_EXISTING_CHECKS = { replaceExistingChecks: false } as const;

@@ -1,7 +1,7 @@
 import { type Runner, type RunnerOptions, startRunner, type TaskInstance } from "../../../../src/agent/tasks/index.ts";
 import { type Clock, realPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import { NODE, type FakeServers } from "./servers.ts";
+import { type FakeServers, NODE } from "./servers.ts";
 
 /** A task runner on the local host that records its registrations. */
 export class TestNode implements AsyncDisposable {

@@ -4,7 +4,7 @@ import { appendFileSync, closeSync, mkdirSync, openSync, statSync, writeFileSync
 import { join } from "node:path";
 import { after, beforeEach, describe, it } from "node:test";
 import { ProcessOutput } from "../../../../src/agent/tasks/process/output.ts";
-import { StreamFile, type StreamContent } from "../../../../src/agent/tasks/process/stream-file.ts";
+import { type StreamContent, StreamFile } from "../../../../src/agent/tasks/process/stream-file.ts";
 import { RealGrowingFiles } from "../../../../src/lib/platform/growing-files.ts";
 import { FALLOC_FL_COLLAPSE_RANGE } from "../../../../src/lib/platform/linux.ts";
 import { systemCalls } from "../../../../src/lib/platform/system-calls.ts";
@@ -98,7 +98,8 @@ describe("process log files", () => {
       assert(retained.from > 0 && retained.bytes.length >= 4 * MB, `${retained.bytes.length} bytes from ${retained.from} on`);
       const timestampAt = (notes: readonly { readonly from: number; readonly at: number }[], at: number): number | undefined =>
         notes.findLast(({ from }) => from <= at)?.at;
-      for (let at = retained.from; at < written; at += 9_999) assert.equal(timestampAt(retained.notes, at), timestampAt(times, at), `timestamp at offset ${at}`);
+      for (let at = retained.from; at < written; at += 9_999)
+        assert.equal(timestampAt(retained.notes, at), timestampAt(times, at), `timestamp at offset ${at}`);
 
       // A reader that fell behind resumes at the first retained line.
       const late = await file.read(offset);

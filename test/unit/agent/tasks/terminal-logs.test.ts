@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { it } from "node:test";
 import { containerLogs } from "../../../../src/agent/tasks/docker/logs.ts";
-import { type Engine, DockerApiError } from "../../../../src/lib/docker-client/index.ts";
+import { DockerApiError, type Engine } from "../../../../src/lib/docker-client/index.ts";
 import type { LogLine } from "../../../../src/model/index.ts";
 
 const wish = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { WatchParameters, parseCommonWatchParams, parseWatchPlan, WatchCore, type WatchPlan } from "../../../../src/agent/watch/index.ts";
+import { parseCommonWatchParams, parseWatchPlan, WatchCore, WatchParameters, type WatchPlan } from "../../../../src/agent/watch/index.ts";
 import type { JsonValue } from "../../../../src/lib/util/json.ts";
 
 function buildPlan(definition: Readonly<Record<string, JsonValue>>): WatchPlan {

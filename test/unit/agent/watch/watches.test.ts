@@ -91,7 +91,10 @@ describe("agent watches", () => {
   it("fire after a restart only if the value changed or fire_on_start is set", async () => {
     const definitions = [recordingWatch("a"), recordingWatch("b", { fire_on_start: true })];
     const before = await startWatches(definitions, directory);
-    await until("both have fired and saved their state", async () => readOutput("a") !== "" && readOutput("b") !== "" && readdirSync(join(directory, "watches")).length === 2);
+    await until(
+      "both have fired and saved their state",
+      async () => readOutput("a") !== "" && readOutput("b") !== "" && readdirSync(join(directory, "watches")).length === 2,
+    );
     await before[Symbol.asyncDispose]();
 
     const again = await startWatches(definitions, directory);

@@ -103,7 +103,7 @@ describe("a route whose privilege depends on its path", () => {
     });
 });
 
-describe("the check for web pages", () => {
+describe("cross-site request protection", () => {
   const browser = { "user-agent": "Mozilla/5.0 (X11; Linux x86_64)", "accept-language": "en" };
   const sameOrigin = { ...browser, "sec-fetch-site": "same-origin" };
   const cases: readonly (readonly [string, boolean, Readonly<Record<string, string>>])[] = [

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { buildResponseCacheKey } from "../../../../src/api/dns/cache-key.ts";
-import { exchangeUdp, encodeTestQuery } from "./client.ts";
+import { encodeTestQuery, exchangeUdp } from "./client.ts";
 import { buildInstances, TestDns } from "./support.ts";
 
 /** Pairs of queries, and whether they share a cached response. */

@@ -10,7 +10,7 @@ import { textRecord } from "../../../../src/api/dns/records.ts";
 import { emptyReply } from "../../../../src/api/dns/reply.ts";
 import { numbers } from "../../../support/numbers.ts";
 import { until } from "../../../support/until.ts";
-import { queryDns, exchangeTcp, exchangeUdp, encodeTestQuery } from "./client.ts";
+import { encodeTestQuery, exchangeTcp, exchangeUdp, queryDns } from "./client.ts";
 import { buildInstances, TestDns } from "./support.ts";
 
 const WEB = { web: buildInstances("web", 3) };

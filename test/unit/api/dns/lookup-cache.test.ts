@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { LookupCache } from "../../../../src/api/dns/lookup-cache.ts";
 import { SHORT_CACHE_TTL_MS } from "../../../../src/api/dns/limits.ts";
+import { LookupCache } from "../../../../src/api/dns/lookup-cache.ts";
 import type { MonotonicMs } from "../../../../src/lib/platform/index.ts";
 
 it("releases expired DNS lookups before the cache is full", () => {

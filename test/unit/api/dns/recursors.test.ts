@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { CheckedInstance } from "../../../../src/model/index.ts";
 import { queryDns, type TestDnsResponse } from "./client.ts";
-import { buildInstances, reply, type RecursorHandler, TestDns, TestRecursor } from "./support.ts";
+import { buildInstances, type RecursorHandler, reply, TestDns, TestRecursor } from "./support.ts";
 
 const GOOD: RecursorHandler = (question) => reply(question, ["192.0.2.1"]);
 const SILENT: RecursorHandler = () => undefined;
@@ -77,7 +77,8 @@ describe("Recursors", () => {
   });
 
   it("resolves a service's external host name, retrying over TCP after truncation", async () => {
-    const short: RecursorHandler = (question, transport) => reply(question, transport === "udp" ? [] : ["192.0.2.7", "192.0.2.8"], { truncated: transport === "udp" });
+    const short: RecursorHandler = (question, transport) =>
+      reply(question, transport === "udp" ? [] : ["192.0.2.7", "192.0.2.8"], { truncated: transport === "udp" });
     const { heard, recursors } = await queryWithRecursors([short], "A ext.service.consul");
     assert.deepEqual(heard?.answer, [
       "ext.service.consul 0 IN CNAME www.example.test",

@@ -3,10 +3,10 @@ import { describe, it } from "node:test";
 import { AnswerSources } from "../../../../src/api/dns/answer-sources.ts";
 import { TYPE } from "../../../../src/api/dns/codes.ts";
 import { encodeCacheableReply } from "../../../../src/api/dns/encode.ts";
-import { ResponseCache } from "../../../../src/api/dns/response-cache.ts";
-import { SHORT_CACHE_TTL_MS, LONG_CACHE_TTL_MS } from "../../../../src/api/dns/limits.ts";
+import { LONG_CACHE_TTL_MS, SHORT_CACHE_TTL_MS } from "../../../../src/api/dns/limits.ts";
 import { buildInternalQuestion } from "../../../../src/api/dns/question.ts";
 import { emptyReply } from "../../../../src/api/dns/reply.ts";
+import { ResponseCache } from "../../../../src/api/dns/response-cache.ts";
 import type { MonotonicMs } from "../../../../src/lib/platform/index.ts";
 
 const answer = { message: Buffer.from("answer"), serials: [], reverse: false };

@@ -9,7 +9,7 @@ import { readSnapshot } from "../../../../src/cluster/gossip/snapshot.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { removeFolder, scratchFolder } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
-import { startTestMember, getMemberStatus } from "./support/pools.ts";
+import { getMemberStatus, startTestMember } from "./support/pools.ts";
 
 describe("gossip addresses", () => {
   it("round-trip between bytes and text", () => {
@@ -144,13 +144,20 @@ describe("a pool of Kvorum members", () => {
     const loop = await freeLoopback();
     const key = Buffer.alloc(16, 5);
     await using plain = await startTestMember({ name: "plain", bind: `${loop}.1:8301` });
-    await using half = await startTestMember({ name: "half", bind: `${loop}.2:8301`, encryption: { keys: [key], verifyIncoming: false, verifyOutgoing: false } });
+    await using half = await startTestMember({
+      name: "half",
+      bind: `${loop}.2:8301`,
+      encryption: { keys: [key], verifyIncoming: false, verifyOutgoing: false },
+    });
     await using full = await startTestMember({ name: "full", bind: `${loop}.3:8301`, encryption: { keys: [key], verifyIncoming: false } });
     assert.equal((await half.gossip.join([plain.gossip.address])).joined, 1);
     assert.equal((await full.gossip.join([half.gossip.address])).joined, 1);
     full.gossip.fireEvent("sealed", Buffer.from("x"));
     await until("half receives the encrypted event", () => half.events.length === 1);
     half.gossip.fireEvent("plain", Buffer.from("x"));
-    await until("both receive the plaintext event", () => plain.events.some(({ name }) => name === "plain") && full.events.some(({ name }) => name === "plain"));
+    await until(
+      "both receive the plaintext event",
+      () => plain.events.some(({ name }) => name === "plain") && full.events.some(({ name }) => name === "plain"),
+    );
   });
 });

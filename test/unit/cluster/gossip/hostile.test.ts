@@ -10,7 +10,7 @@ import { encodeSerf } from "../../../../src/cluster/gossip/wire/serf.ts";
 import { eachAtOnce } from "../../../../src/lib/util/at-once.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { until } from "../../../support/until.ts";
-import { type TestGossipMember, startTestMember } from "./support/pools.ts";
+import { startTestMember, type TestGossipMember } from "./support/pools.ts";
 import datagrams from "./vectors/datagrams.json" with { type: "json" };
 
 const LARGEST = 2n ** 64n - 1n;
@@ -114,7 +114,14 @@ describe("a gossip member under hostile input", () => {
     const options = { compress: false, crc: false, sealing: { key: other, nonce: () => Buffer.alloc(12, 9) } };
     const pushPull = encodeStream({ kind: "push-pull", join: true, nodes: [], userState: Buffer.from([9, 0x81]) }, { compress: false, sealing: undefined });
     const bad = "memberlist.msg.bad";
-    const cases: readonly (readonly [what: string, to: TestGossipMember, how: "datagram" | "stream", bytes: Buffer, metric: string, said: RegExp | undefined])[] = [
+    const cases: readonly (readonly [
+      what: string,
+      to: TestGossipMember,
+      how: "datagram" | "stream",
+      bytes: Buffer,
+      metric: string,
+      said: RegExp | undefined,
+    ])[] = [
       ["garbage", plain, "datagram", Buffer.from("ffeeddccbbaa", "hex"), bad, /Failed to decode a datagram.*message type/],
       ["a truncated datagram", plain, "datagram", dead.subarray(0, 9), bad, /Failed to decode a datagram/],
       ["a wrong checksum", plain, "datagram", Buffer.from([12, 0, 0, 0, 0, ...dead]), bad, /checksum is wrong/],

@@ -3,7 +3,7 @@ import { randomBytes, randomUUID } from "node:crypto";
 import { describe, it } from "node:test";
 import { CLUSTER_TAG, clientTags, type Gossip, lanGuard, lanServerTags } from "../../../../src/cluster/gossip/index.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
-import { type TestGossipMember, startTestMember } from "./support/pools.ts";
+import { startTestMember, type TestGossipMember } from "./support/pools.ts";
 
 const KEY = randomBytes(32);
 

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { MAX_ENTRY_BYTES } from "../../../../src/cluster/raft/limits.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asIndex } from "../../../../src/lib/util/ids.ts";
-import { startSingleServer, hasErrorCode, startThreeServers } from "./groups.ts";
+import { hasErrorCode, startSingleServer, startThreeServers } from "./groups.ts";
 
 describe("startRaft, proposals", () => {
   it("applies proposals in the same order on all three servers", async () => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { LeadershipView } from "../../../../src/cluster/raft/index.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
-import { startSingleServer, hasErrorCode, startThreeServers, voter } from "./groups.ts";
+import { hasErrorCode, startSingleServer, startThreeServers, voter } from "./groups.ts";
 
 describe("startRaft, membership and leadership transfer", () => {
   it("adds a learner, promotes it and removes another server", async () => {

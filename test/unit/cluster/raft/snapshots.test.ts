@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { recoverRaft } from "../../../../src/cluster/raft/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { FakeDisk, ListMachine } from "./fakes.ts";
-import { startSingleServer, hasErrorCode, startThreeServers, voter, worlds } from "./groups.ts";
+import { hasErrorCode, startSingleServer, startThreeServers, voter, worlds } from "./groups.ts";
 import { World } from "./world.ts";
 
 /** Starts three servers, kills one, and advances the log far past it. */

@@ -5,7 +5,7 @@ import { Heap, type HeapItem } from "../../../../src/lib/util/heap.ts";
 import { HandClock } from "../../../support/hand-clock.ts";
 
 describe("Deadlines", () => {
-  it("runs each once, in the order of their times, and none early", () => {
+  it("fires each deadline once, in order and never early", () => {
     const clock = new HandClock();
     const deadlines = new Deadlines(clock);
     const ran: string[] = [];
@@ -19,7 +19,7 @@ describe("Deadlines", () => {
     assert.equal(deadlines.size, 0);
   });
 
-  it("leaves out what was cancelled, also by another deadline", () => {
+  it("skips cancelled deadlines, including those cancelled by another deadline", () => {
     const clock = new HandClock();
     const deadlines = new Deadlines(clock);
     const ran: number[] = [];
@@ -32,7 +32,7 @@ describe("Deadlines", () => {
     assert.deepEqual(ran, []);
   });
 
-  it("keeps ten thousand waits on one timer", () => {
+  it("uses one timer for 10,000 deadlines", () => {
     const clock = new HandClock();
     const deadlines = new Deadlines(clock);
     for (let n = 0; n < 10_000; n++) deadlines.add(300_000 + n, () => undefined);
@@ -43,7 +43,7 @@ describe("Deadlines", () => {
 });
 
 describe("Heap", () => {
-  it("gives the smallest first whatever was added and removed in between", () => {
+  it("returns the minimum after random additions and removals", () => {
     interface Item extends HeapItem {
       readonly value: number;
     }

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { encodeFrame, encodePart, FRAME, FrameReader } from "../../../../src/cluster/rpc/frames.ts";
-import { maxFrameBytes } from "../../../../src/cluster/rpc/limits.ts";
+import { MAX_FRAME_BYTES } from "../../../../src/cluster/rpc/limits.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { numbers } from "../../../support/numbers.ts";
 
 describe("FrameReader", () => {
-  it("gives the same frames however the bytes are cut", () => {
+  it("yields the same frames for any chunking of the input", () => {
     const frames = [encodeFrame(FRAME.ping, Buffer.alloc(0)), encodeFrame(FRAME.call, Buffer.from("abc")), encodeFrame(FRAME.reply, Buffer.alloc(60_000, 7))];
     const stream = Buffer.concat(frames);
     for (let seed = 1; seed <= 50; seed++) {
       const next = numbers(seed);
       const seen: [number, number][] = [];
-      const reader = new FrameReader(maxFrameBytes, (kind, body) => seen.push([kind, body.byteLength]));
+      const reader = new FrameReader(MAX_FRAME_BYTES, (kind, body) => seen.push([kind, body.byteLength]));
       for (let at = 0; at < stream.byteLength; ) {
         const length = 1 + next(seed % 2 === 0 ? 10 : 30_000);
         reader.push(stream.subarray(at, at + length));
@@ -26,9 +26,9 @@ describe("FrameReader", () => {
     }
   });
 
-  it("joins parts of several messages that come mixed", () => {
+  it("reassembles interleaved multi-part messages", () => {
     const seen: string[] = [];
-    const reader = new FrameReader(maxFrameBytes, (kind, body) => seen.push(`${kind} ${body.toString()}`));
+    const reader = new FrameReader(MAX_FRAME_BYTES, (kind, body) => seen.push(`${kind} ${body.toString()}`));
     const part = (id: number, text: string, last: boolean): void => reader.push(encodePart({ id, last, bytes: Buffer.from(text) }));
 
     part(1, "\u0004one", false);
@@ -39,17 +39,17 @@ describe("FrameReader", () => {
     assert.deepEqual(seen, ["4 two", "4 one!"]);
   });
 
-  it("refuses parts in parts, and empty messages", () => {
+  it("rejects nested parts and empty messages", () => {
     for (const bytes of [Buffer.from([FRAME.part, 1]), Buffer.alloc(0)]) {
-      const reader = new FrameReader(maxFrameBytes, () => undefined);
+      const reader = new FrameReader(MAX_FRAME_BYTES, () => undefined);
       assert.throws(() => reader.push(encodePart({ id: 1, last: true, bytes })), { code: "corrupt" });
     }
   });
 
-  it("throws nothing but `corrupt` and `too-large` whatever comes (1,000 seeds)", () => {
+  it("throws only `corrupt` or `too-large` on random input (1,000 seeds)", () => {
     for (let seed = 1; seed <= 1_000; seed++) {
       const next = numbers(seed);
-      const reader = new FrameReader(maxFrameBytes, () => undefined);
+      const reader = new FrameReader(MAX_FRAME_BYTES, () => undefined);
       try {
         for (let round = 0; round < 5; round++) {
           const bytes = Buffer.from(Array.from({ length: next(64) }, () => (next(3) === 0 ? next(256) : next(10))));

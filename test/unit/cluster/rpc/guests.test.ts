@@ -4,48 +4,49 @@ import { Rpc } from "../../../../src/cluster/rpc/index.ts";
 import { realPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { until } from "../../../support/until.ts";
-import { backendOf, idOf, startRpc } from "./helpers.ts";
+import { createFakeBackend, startRpc, testNodeId } from "./helpers.ts";
 
-describe("A server's guests", () => {
+describe("connections from outside the cluster", () => {
   let scope: Scope;
   let server: Rpc;
 
   beforeEach(async () => {
     scope = new Scope();
     server = await startRpc(scope, 1);
-    server.serve(backendOf({ "Status.Leader": async () => "to a server" }), backendOf({ "Status.Leader": async () => "to a guest" }));
+    server.serve(createFakeBackend({ "Status.Leader": async () => "to a server" }), createFakeBackend({ "Status.Leader": async () => "to a guest" }));
   });
   afterEach(() => scope[Symbol.asyncDispose]());
 
-  const guest = async (datacenter: string, bind = ""): Promise<Rpc> => {
+  const startExternalPeer = async (datacenter: string, bind = ""): Promise<Rpc> => {
     const platform = realPlatform(scope, { log: { level: "error", write: () => undefined } });
-    return scope.use(await Rpc.start({ platform, id: idOf(9), name: "guest", datacenter, bind, advertise: bind }));
+    return scope.use(await Rpc.start({ platform, id: testNodeId(9), name: "guest", datacenter, bind, advertise: bind }));
   };
-  const ask = (from: Rpc, datacenter = "dc1"): Promise<string> => from.call({ address: server.address, datacenter }, "Status.Leader", { datacenter: "" });
+  const callLeader = (from: Rpc, datacenter = "dc1"): Promise<string> =>
+    from.call({ address: server.address, datacenter }, "Status.Leader", { datacenter: "" });
 
-  it("are answered by a backend of their own: clients of its datacenter, servers of another", async () => {
-    assert.equal(await ask(await guest("dc1")), "to a guest");
-    assert.equal(await ask(await guest("far", "127.0.0.1:0")), "to a guest");
-    assert.equal(await ask(await startRpc(scope, 2)), "to a server");
+  it("routes calls from clients and other datacenters to a separate backend", async () => {
+    assert.equal(await callLeader(await startExternalPeer("dc1")), "to a guest");
+    assert.equal(await callLeader(await startExternalPeer("far", "127.0.0.1:0")), "to a guest");
+    assert.equal(await callLeader(await startRpc(scope, 2)), "to a server");
   });
 
-  it("have no say in raft, and leave no address behind", async () => {
-    const heard: unknown[] = [];
+  it("ignores a client's Raft messages and does not record its address", async () => {
+    const received: unknown[] = [];
     server.receive(
-      (_from, message) => void heard.push(message),
+      (_from, message) => void received.push(message),
       () => undefined,
     );
-    const client = await guest("dc1");
-    await ask(client);
-    client.send(idOf(1), server.address, { kind: "hello" });
-    await until("the connection was closed and made anew", async () => (await ask(client)) === "to a guest");
-    assert.deepEqual(heard, []);
-    assert.deepEqual(server.book.hearsay(), []);
-    assert.equal(server.connectedTo(idOf(9)), false);
+    const client = await startExternalPeer("dc1");
+    await callLeader(client);
+    client.send(testNodeId(1), server.address, { kind: "hello" });
+    await until("the client has reconnected", async () => (await callLeader(client)) === "to a guest");
+    assert.deepEqual(received, []);
+    assert.deepEqual(server.book.listAnnounced(), []);
+    assert.equal(server.connectedTo(testNodeId(9)), false);
   });
 
-  it("of another datacenter than they say are refused", async () => {
-    await assert.rejects(ask(await guest("far"), "far"), { code: "unavailable" });
-    await assert.rejects(ask(await startRpc(scope, 3), "far"), { code: "unavailable", message: /is of datacenter "dc1", not "far"/ });
+  it("rejects a connection with a datacenter mismatch", async () => {
+    await assert.rejects(callLeader(await startExternalPeer("far"), "far"), { code: "unavailable" });
+    await assert.rejects(callLeader(await startRpc(scope, 3), "far"), { code: "unavailable", message: /is in datacenter "dc1", not "far"/ });
   });
 });

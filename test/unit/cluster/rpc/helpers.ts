@@ -8,20 +8,20 @@ import type { Backend, MethodName, RequestOf, ResponseOf, Streams } from "../../
 export const READ = { datacenter: "", token: "", consistency: "default", maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" } as const;
 export const WRITE = { datacenter: "", token: "" } as const;
 
-export function idOf(number: number): ReturnType<typeof asNodeId> {
+export function testNodeId(number: number): ReturnType<typeof asNodeId> {
   return asNodeId(`00000000-0000-4000-8000-00000000000${number}`);
 }
 
-/** An `Rpc` on a free port of 127.0.0.1, closed with the scope. */
+/** Starts an `Rpc` on a free loopback port. It is closed with the scope. */
 export async function startRpc(scope: Scope, number: number, bind = "127.0.0.1:0"): Promise<Rpc> {
   const platform = realPlatform(scope, { log: { level: "error", write: () => undefined } });
-  return scope.use(await Rpc.start({ platform, id: idOf(number), name: `s${number}`, datacenter: "dc1", bind, advertise: bind }));
+  return scope.use(await Rpc.start({ platform, id: testNodeId(number), name: `s${number}`, datacenter: "dc1", bind, advertise: bind }));
 }
 
 type Handlers = { readonly [M in MethodName]?: (request: RequestOf<M>, onCancel: ((cancel: () => void) => void) | undefined) => Promise<ResponseOf<M>> };
 
-/** A backend that answers only what is given. */
-export function backendOf(handlers: Handlers, streams: Partial<Pick<Backend, "saveSnapshot" | "restoreSnapshot">> = {}): Backend {
+/** Creates a backend that implements only the specified handlers. */
+export function createFakeBackend(handlers: Handlers, streams: Partial<Pick<Backend, "saveSnapshot" | "restoreSnapshot">> = {}): Backend {
   return {
     call: (method, request, onCancel) => {
       const handler = handlers[method] as ((request: unknown, onCancel: unknown) => Promise<never>) | undefined;

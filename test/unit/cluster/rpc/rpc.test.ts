@@ -7,7 +7,7 @@ import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { until } from "../../../support/until.ts";
-import { backendOf, idOf, READ, startRpc, WRITE } from "./helpers.ts";
+import { createFakeBackend, READ, startRpc, testNodeId, WRITE } from "./helpers.ts";
 
 describe("Rpc", () => {
   let scope: Scope;
@@ -21,9 +21,9 @@ describe("Rpc", () => {
   });
   afterEach(() => scope[Symbol.asyncDispose]());
 
-  const toTwo = () => ({ id: idOf(2), address: two.address });
+  const toTwo = () => ({ id: testNodeId(2), address: two.address });
 
-  it("answers a call with what the method gave, bytes and 64-bit numbers included", async () => {
+  it("returns the method's result, including bytes and 64-bit integers", async () => {
     const entry = {
       key: utf8ToByteString("ключ"),
       value: utf8ToByteString("\u0000ü"),
@@ -33,29 +33,29 @@ describe("Rpc", () => {
       createIndex: 4,
       modifyIndex: 2 ** 53 - 1,
     };
-    two.serve(backendOf({ "KV.Get": async () => ({ value: entry, meta: { index: 7, lastContactMs: 0, knownLeader: true } }) }));
+    two.serve(createFakeBackend({ "KV.Get": async () => ({ value: entry, meta: { index: 7, lastContactMs: 0, knownLeader: true } }) }));
 
     const answer = await one.call(toTwo(), "KV.Get", { key: entry.key, options: READ });
 
     assert.deepEqual(answer, { value: entry, meta: { index: 7, lastContactMs: 0, knownLeader: true } });
   });
 
-  it("carries an error with its code and text", async () => {
-    two.serve(backendOf({ "Session.Destroy": () => Promise.reject(new KvorumError("conflict", "not today")) }));
+  it("propagates an error's code and message", async () => {
+    two.serve(createFakeBackend({ "Session.Destroy": () => Promise.reject(new KvorumError("conflict", "not today")) }));
 
     await assert.rejects(one.call(toTwo(), "Session.Destroy", { id: "x", options: WRITE }), { code: "conflict", message: "not today" });
   });
 
-  it("hides a fault of its own behind `internal` and lives on", async () => {
-    two.serve(backendOf({ "Session.Destroy": () => Promise.reject(new TypeError("oops")), "Status.Leader": async () => "here" }));
+  it("reports an unexpected error as `internal` and keeps serving", async () => {
+    two.serve(createFakeBackend({ "Session.Destroy": () => Promise.reject(new TypeError("oops")), "Status.Leader": async () => "here" }));
 
     await assert.rejects(one.call(toTwo(), "Session.Destroy", { id: "x", options: WRITE }), { code: "internal" });
     assert.equal(await one.call(toTwo(), "Status.Leader", { datacenter: "" }), "here");
   });
 
-  it("refuses requests that are none of the method's, before they reach a handler", async () => {
+  it("rejects invalid requests and unknown methods before they reach a handler", async () => {
     let asked = 0;
-    two.serve(backendOf({ "KV.Apply": async () => ++asked > 0 }));
+    two.serve(createFakeBackend({ "KV.Apply": async () => ++asked > 0 }));
     const broken = { write: { verb: "set", key: 5 }, options: WRITE } as never;
 
     await assert.rejects(one.call(toTwo(), "KV.Apply", broken), { code: "bad-request" });
@@ -63,29 +63,29 @@ describe("Rpc", () => {
     assert.equal(asked, 0);
   });
 
-  it("refuses calls with `no-leader` while the other server starts: nothing was done", async () => {
+  it("rejects calls with `no-leader` while the server is starting", async () => {
     await assert.rejects(one.call(toTwo(), "Status.Leader", { datacenter: "" }), { code: "no-leader" });
   });
 
-  it("ends a waiting call at the other end as soon as its client has gone", async () => {
+  it("cancels a blocking call on the server when the client cancels", async () => {
     let gone = false;
-    two.serve(backendOf({ "KV.Get": (_request, onCancel) => new Promise(() => onCancel?.(() => (gone = true))) }));
+    two.serve(createFakeBackend({ "KV.Get": (_request, onCancel) => new Promise(() => onCancel?.(() => (gone = true))) }));
     let cancel = (): void => undefined;
 
     const call = one.call(toTwo(), "KV.Get", { key: utf8ToByteString("k"), options: READ }, { onCancel: (run) => (cancel = run) });
     const refused = assert.rejects(call, { code: "unavailable" });
-    await until("the call is on its way", () => one.connectedTo(idOf(2)));
+    await until("the call has been sent", () => one.connectedTo(testNodeId(2)));
     cancel();
 
     await refused;
-    await until("the other end was told", () => gone);
+    await until("the handler is cancelled", () => gone);
   });
 
-  it("ends waiting calls at both ends when the connection breaks, saying that the end is unknown", async () => {
+  it("fails pending calls with an unknown outcome and cancels their handlers when the connection breaks", async () => {
     let gone = false;
     let began = false;
     two.serve(
-      backendOf({
+      createFakeBackend({
         "KV.Get": (_request, onCancel) => {
           began = true;
           return new Promise(() => onCancel?.(() => (gone = true)));
@@ -99,18 +99,18 @@ describe("Rpc", () => {
     await one[Symbol.asyncDispose]();
 
     await failed;
-    await until("the handler was told", () => gone);
+    await until("the handler is cancelled", () => gone);
   });
 
-  it("gives a call up with `timeout` after its time", async () => {
-    two.serve(backendOf({ "Status.Leader": () => new Promise(() => undefined) }));
+  it("rejects with `timeout` when a call times out", async () => {
+    two.serve(createFakeBackend({ "Status.Leader": () => new Promise(() => undefined) }));
 
     await assert.rejects(one.call(toTwo(), "Status.Leader", { datacenter: "" }, { timeoutMs: 30 }), { code: "timeout" });
   });
 
-  it("answers a small call while a large answer is on its way, and brings the large one whole", async () => {
+  it("delivers a small response while a large one is still in transit", async () => {
     const value = "x".repeat(20_000_000);
-    two.serve(backendOf({ "Status.Peers": async () => [value], "Status.Leader": async () => "small" }));
+    two.serve(createFakeBackend({ "Status.Peers": async () => [value], "Status.Leader": async () => "small" }));
     const order: string[] = [];
 
     const large = one.call(toTwo(), "Status.Peers", { datacenter: "" }).then((peers) => {
@@ -123,18 +123,18 @@ describe("Rpc", () => {
     assert.deepEqual(order, ["small", "large"]);
   });
 
-  it("answers with a catalog of more names than 16 bits count", async () => {
+  it("returns a catalog with more than 65,535 names", async () => {
     const value = Object.fromEntries(Array.from({ length: 65_536 }, (_, at) => [`s${at}`, []]));
-    two.serve(backendOf({ "Catalog.Services": async () => ({ value, meta: { index: 7, lastContactMs: 0, knownLeader: true } }) }));
+    two.serve(createFakeBackend({ "Catalog.Services": async () => ({ value, meta: { index: 7, lastContactMs: 0, knownLeader: true } }) }));
 
     const answer = await one.call(toTwo(), "Catalog.Services", { nodeMeta: {}, options: READ });
 
     assert.equal(Object.keys(answer.value).length, 65_536);
   });
 
-  it("fails a call whose request or answer cannot be written with `too-large`, and no other on that connection", async () => {
+  it("fails only the affected call with `too-large` when a message cannot be encoded", async () => {
     const beyond = 2n ** 64n;
-    two.serve(backendOf({ "Status.Peers": async () => [beyond] as never, "Status.Leader": () => new Promise((resolve) => (answer = resolve)) }));
+    two.serve(createFakeBackend({ "Status.Peers": async () => [beyond] as never, "Status.Leader": () => new Promise((resolve) => (answer = resolve)) }));
     let answer: ((leader: string) => void) | undefined;
     const other = one.call(toTwo(), "Status.Leader", { datacenter: "" });
 
@@ -145,105 +145,106 @@ describe("Rpc", () => {
     assert.equal(await other, "here");
   });
 
-  it("carries raft messages both ways on one connection, whichever end made it", async () => {
-    const heard: unknown[] = [];
+  it("carries Raft messages in both directions on one connection", async () => {
+    const received: unknown[] = [];
     one.receive(
-      (from, message) => heard.push([from, message]),
+      (from, message) => received.push([from, message]),
       () => undefined,
     );
     two.receive(
       (from, message) => {
-        heard.push([from, message]);
+        received.push([from, message]);
         two.send(from, "", { answer: true });
       },
       () => undefined,
     );
 
-    one.send(idOf(2), two.address, { kind: "hello", data: new Uint8Array([1, 2]) });
+    one.send(testNodeId(2), two.address, { kind: "hello", data: new Uint8Array([1, 2]) });
 
-    await until("both were heard", () => heard.length === 2);
-    assert.deepEqual(heard, [
-      [idOf(1), { kind: "hello", data: Buffer.from([1, 2]) }],
-      [idOf(2), { answer: true }],
+    await until("both messages are received", () => received.length === 2);
+    assert.deepEqual(received, [
+      [testNodeId(1), { kind: "hello", data: Buffer.from([1, 2]) }],
+      [testNodeId(2), { answer: true }],
     ]);
   });
 
-  it("tells at once that a server cannot be reached: refused, and broken", async () => {
+  it("promptly reports a server as unreachable after a refused or broken connection", async () => {
     const lost: string[] = [];
     one.receive(
       () => undefined,
       (id) => lost.push(id),
     );
-    one.send(idOf(3), "127.0.0.1:1", { n: 1 });
-    await until("refusal is told", () => lost.includes(idOf(3)));
+    one.send(testNodeId(3), "127.0.0.1:1", { n: 1 });
+    await until("the refused connection is reported", () => lost.includes(testNodeId(3)));
 
-    one.send(idOf(2), two.address, { n: 1 });
-    await until("connected", () => one.connectedTo(idOf(2)));
+    one.send(testNodeId(2), two.address, { n: 1 });
+    await until("connected", () => one.connectedTo(testNodeId(2)));
     await two[Symbol.asyncDispose]();
 
-    await until("the break is told", () => lost.includes(idOf(2)));
+    await until("the broken connection is reported", () => lost.includes(testNodeId(2)));
   });
 
-  it("connects again to a server that came back", async () => {
+  it("reconnects to a restarted server", async () => {
     await two[Symbol.asyncDispose]();
-    two = await startRpc(scope, 2, `${await freeLoopback()}.1:0`); // where nobody else takes the port in between
-    two.serve(backendOf({ "Status.Leader": async () => "first" }));
+    // a dedicated address, so that no other test takes the port
+    two = await startRpc(scope, 2, `${await freeLoopback()}.1:0`);
+    two.serve(createFakeBackend({ "Status.Leader": async () => "first" }));
     assert.equal(await one.call(toTwo(), "Status.Leader", { datacenter: "" }), "first");
     const { address } = two;
     await two[Symbol.asyncDispose]();
     two = await startRpc(scope, 2, address);
-    two.serve(backendOf({ "Status.Leader": async () => "second" }));
+    two.serve(createFakeBackend({ "Status.Leader": async () => "second" }));
 
     let answer = "";
-    await until("it answers again", async () => {
-      answer = await one.call({ id: idOf(2), address }, "Status.Leader", { datacenter: "" }).catch(() => "");
+    await until("the server responds again", async () => {
+      answer = await one.call({ id: testNodeId(2), address }, "Status.Leader", { datacenter: "" }).catch(() => "");
       return answer !== "";
     });
 
     assert.equal(answer, "second");
   });
 
-  it("finds a server that moved, through a third one that it announced itself to", async () => {
+  it("finds a server's new address through a third server", async () => {
     const three = await startRpc(scope, 3);
-    three.serve(backendOf({ "Status.Leader": async () => "moved" }));
+    three.serve(createFakeBackend({ "Status.Leader": async () => "moved" }));
     await one.greet(two.address);
     await three.greet(two.address);
 
     let answer = "";
-    await until("one has heard where three is", async () => {
-      answer = await one.call({ id: idOf(3), address: "127.0.0.1:1" }, "Status.Leader", { datacenter: "" }).catch(() => "");
+    await until("server one has learned the address of server three", async () => {
+      answer = await one.call({ id: testNodeId(3), address: "127.0.0.1:1" }, "Status.Leader", { datacenter: "" }).catch(() => "");
       return answer !== "";
     });
 
     assert.equal(answer, "moved");
   });
 
-  it("streams a snapshot no faster than it is read", async () => {
-    let made = 0;
+  it("applies backpressure to a snapshot download", async () => {
+    let produced = 0;
     const chunks = async function* (): AsyncGenerator<Uint8Array> {
-      for (; made < 100; made++) yield new Uint8Array(200_000).fill(made);
+      for (; produced < 100; produced++) yield new Uint8Array(200_000).fill(produced);
     };
     const meta = { index: 5, lastContactMs: 0, knownLeader: true };
-    two.serve(backendOf({ "Status.Leader": async () => "" }, { saveSnapshot: async () => ({ meta, chunks: chunks() }) }));
+    two.serve(createFakeBackend({ "Status.Leader": async () => "" }, { saveSnapshot: async () => ({ meta, chunks: chunks() }) }));
 
     const answer = await one.saveSnapshot(toTwo(), { options: READ });
-    // on the same connection: as often as these are answered, chunks could have come
+    // These round trips on the same connection give the sender time to run ahead.
     for (let calls = 0; calls < 100; calls++) await one.call(toTwo(), "Status.Leader", { datacenter: "" });
-    const ahead = made;
+    const ahead = produced;
     let bytes = 0;
     for await (const chunk of answer.chunks) bytes += chunk.byteLength;
 
     assert.deepEqual(answer.meta, meta);
     assert.equal(bytes, 20_000_000);
-    assert.ok(ahead < 20, `${ahead} chunks were made before one was read`);
+    assert.ok(ahead < 20, `${ahead} chunks were produced before one was read`);
   });
 
-  it("tells the reader of a snapshot that its source failed", async () => {
+  it("propagates a snapshot source's error to the reader", async () => {
     const chunks = async function* (): AsyncGenerator<Uint8Array> {
       yield new Uint8Array(10);
       throw new KvorumError("disk", "no more");
     };
-    two.serve(backendOf({}, { saveSnapshot: async () => ({ meta: { index: 5, lastContactMs: 0, knownLeader: true }, chunks: chunks() }) }));
+    two.serve(createFakeBackend({}, { saveSnapshot: async () => ({ meta: { index: 5, lastContactMs: 0, knownLeader: true }, chunks: chunks() }) }));
 
     const answer = await one.saveSnapshot(toTwo(), { options: READ });
 
@@ -255,10 +256,10 @@ describe("Rpc", () => {
     );
   });
 
-  it("takes a snapshot in, and stops its sender when it is refused", async () => {
+  it("uploads a snapshot and propagates the receiver's error", async () => {
     let bytes = 0;
     two.serve(
-      backendOf(
+      createFakeBackend(
         {},
         {
           restoreSnapshot: async ({ body }) => {
@@ -279,13 +280,13 @@ describe("Rpc", () => {
 
   for (const [what, bytes] of [
     ["another protocol", Buffer.from("GET / HTTP/1.1\r\nHost: x\r\n\r\n")],
-    ["a frame of no length", Buffer.from([0, 0, 0, 0, 1])],
+    ["a zero-length frame", Buffer.from([0, 0, 0, 0, 1])],
     ["a huge frame", Buffer.from([0xff, 0xff, 0xff, 0xff, 1])],
     ["a call before the handshake", Buffer.from([0, 0, 0, 4, 3, 0x93, 1, 2])],
-    ["a handshake that is no MessagePack", Buffer.from([0, 0, 0, 3, 1, 0xc1, 0xc1])],
+    ["a handshake that is not MessagePack", Buffer.from([0, 0, 0, 3, 1, 0xc1, 0xc1])],
   ] as const) {
-    it(`closes a connection that sends ${what}, and lives`, async () => {
-      two.serve(backendOf({ "Status.Leader": async () => "alive" }));
+    it(`closes a connection that sends ${what} and keeps serving`, async () => {
+      two.serve(createFakeBackend({ "Status.Leader": async () => "alive" }));
       const [host, port] = two.address.split(":");
       await new Promise<void>((resolve, reject) => {
         const socket = connect(Number(port), host ?? "");

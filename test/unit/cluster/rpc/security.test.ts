@@ -6,14 +6,14 @@ import { createAgentAuthority, issueAgentCertificate } from "../../../../src/lib
 import { parseAddress, realPlatform, TlsContext } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { until } from "../../../support/until.ts";
-import { backendOf, idOf, READ } from "./helpers.ts";
+import { createFakeBackend, READ, testNodeId } from "./helpers.ts";
 
 const DAY_MS = 86_400_000;
 const now = Date.now();
 const authority = await createAgentAuthority({ days: 1, now, onlyFor: [] });
-const stranger = await createAgentAuthority({ days: 1, now, onlyFor: [] });
+const otherCa = await createAgentAuthority({ days: 1, now, onlyFor: [] });
 
-interface Shown {
+interface CertificateSpec {
   readonly name?: string;
   readonly signedBy?: typeof authority;
   readonly daysAgo?: number;
@@ -21,8 +21,8 @@ interface Shown {
 
 const CONTEXT = { authorities: [Buffer.from(authority.certificate)], minVersion: "TLSv1.2", ciphers: "", preferOurCiphers: false } as const;
 
-async function securityOf(rules: Partial<RpcSecurity>, shown: Shown | undefined = {}, graceMs = 0): Promise<RpcSecurity> {
-  const { name = "server.dc1.consul", signedBy = authority, daysAgo = 0 } = shown;
+async function createSecurity(rules: Partial<RpcSecurity>, spec: CertificateSpec | undefined = {}, graceMs = 0): Promise<RpcSecurity> {
+  const { name = "server.dc1.consul", signedBy = authority, daysAgo = 0 } = spec;
   const own = await issueAgentCertificate(signedBy, {
     commonName: name,
     dnsNames: [name, "localhost"],
@@ -38,43 +38,43 @@ async function securityOf(rules: Partial<RpcSecurity>, shown: Shown | undefined 
 const ALL = { verifyIncoming: true, verifyOutgoing: true, verifyServerHostname: true };
 
 const pairs: readonly (readonly [what: string, from: RpcSecurity | undefined, to: RpcSecurity | undefined, fault: RegExp | undefined])[] = [
-  ["a server with certificates takes plain text until it verifies", undefined, await securityOf({}), undefined],
-  ["both verify everything", await securityOf(ALL), await securityOf(ALL), undefined],
-  ["plain text is refused where callers are verified", undefined, await securityOf(ALL), /TLS is required here \(verify_incoming\)/],
-  ["TLS fails with a server that has no certificate", await securityOf(ALL), undefined, /TLS handshake failed/],
+  ["accepts plaintext when verify_incoming is off", undefined, await createSecurity({}), undefined],
+  ["connects when both ends verify everything", await createSecurity(ALL), await createSecurity(ALL), undefined],
+  ["rejects plaintext when verify_incoming is on", undefined, await createSecurity(ALL), /TLS is required here \(verify_incoming\)/],
+  ["fails the handshake with a server that has no certificate", await createSecurity(ALL), undefined, /TLS handshake failed/],
   [
-    "a caller of another authority is refused",
-    await securityOf({ verifyOutgoing: true }, { signedBy: stranger }),
-    await securityOf({ verifyIncoming: true }),
+    "rejects a caller whose certificate is from another CA",
+    await createSecurity({ verifyOutgoing: true }, { signedBy: otherCa }),
+    await createSecurity({ verifyIncoming: true }),
     /Certificate "server\.dc1\.consul" refused: x509: certificate signed by unknown authority/,
   ],
   [
-    "a server of another authority is not spoken to",
-    await securityOf({ verifyOutgoing: true }),
-    await securityOf({}, { signedBy: stranger }),
+    "rejects a server whose certificate is from another CA",
+    await createSecurity({ verifyOutgoing: true }),
+    await createSecurity({}, { signedBy: otherCa }),
     /Certificate "server\.dc1\.consul" refused: x509: certificate signed by unknown authority/,
   ],
   [
-    "an expired certificate is refused",
-    await securityOf({ verifyOutgoing: true }, { daysAgo: 3 }),
-    await securityOf({ verifyIncoming: true }),
+    "rejects an expired certificate",
+    await createSecurity({ verifyOutgoing: true }, { daysAgo: 3 }),
+    await createSecurity({ verifyIncoming: true }),
     /refused: x509: certificate has expired or is not yet valid/,
   ],
   [
-    "a server must have a server's name where that is asked for",
-    await securityOf(ALL),
-    await securityOf({}, { name: "client.dc1.consul" }),
+    "requires the server name when verify_server_hostname is on",
+    await createSecurity(ALL),
+    await createSecurity({}, { name: "client.dc1.consul" }),
     /Certificate "client\.dc1\.consul" refused: it is not for server\.dc1\.consul/,
   ],
   [
-    "a client cannot call as a server",
-    await securityOf({ verifyOutgoing: true }, { name: "client.dc1.consul" }),
-    await securityOf(ALL),
+    "rejects a client certificate on a server connection",
+    await createSecurity({ verifyOutgoing: true }, { name: "client.dc1.consul" }),
+    await createSecurity(ALL),
     /Certificate "client\.dc1\.consul" refused: it is not for server\.dc1\.consul/,
   ],
 ];
 
-describe("Rpc by TLS", () => {
+describe("Rpc over TLS", () => {
   const scope = new Scope();
   after(() => scope[Symbol.asyncDispose]());
   const lines: string[] = [];
@@ -85,7 +85,7 @@ describe("Rpc by TLS", () => {
     count++;
     const rpc = await Rpc.start({
       platform,
-      id: idOf(count),
+      id: testNodeId(count),
       name: `s${count}`,
       datacenter: "dc1",
       bind,
@@ -106,7 +106,7 @@ describe("Rpc by TLS", () => {
     });
 
   it("rejects an incomplete plaintext frame without waiting for the handshake timeout", async () => {
-    const server = await start(await securityOf({ verifyIncoming: true }));
+    const server = await start(await createSecurity({ verifyIncoming: true }));
     const socket = connect(parseAddress(server.address));
     socket.write(Buffer.concat([Buffer.of(0, 0, 1, 0), Buffer.alloc(9, 1)]));
     let received = "";
@@ -114,26 +114,26 @@ describe("Rpc by TLS", () => {
     assert.match(received, /TLS is required here/);
   });
 
-  it("believes a certificate for a while after its end where that is wanted", async () => {
-    const late = await start(await securityOf({ verifyOutgoing: true }, { daysAgo: 3 }));
-    const patient = await start(await securityOf({ verifyIncoming: true }, {}, 30 * DAY_MS));
+  it("accepts an expired certificate within the grace period", async () => {
+    const late = await start(await createSecurity({ verifyOutgoing: true }, { daysAgo: 3 }));
+    const patient = await start(await createSecurity({ verifyIncoming: true }, {}, 30 * DAY_MS));
 
     assert.equal((await late.greet(patient.address)).id, patient.self.id);
   });
 
-  it("lets a client without a certificate ask for one, and for nothing else (auto_encrypt)", async () => {
-    const server = await start(await securityOf({ ...ALL, givesCertificates: true }));
-    server.serve(backendOf({ "Status.Leader": () => Promise.resolve("somebody" as never) }));
+  it("lets a client without a certificate only request one (auto_encrypt)", async () => {
+    const server = await start(await createSecurity({ ...ALL, givesCertificates: true }));
+    server.serve(createFakeBackend({ "Status.Leader": () => Promise.resolve("somebody" as never) }));
     server.signCertificates(({ request, agentId }) => Promise.resolve({ certificate: `${request} for ${agentId}`, authorities: [] }));
-    const bare = { ...(await securityOf({ verifyOutgoing: true })), context: new TlsContext({ ...CONTEXT, own: undefined }) };
+    const bare = { ...(await createSecurity({ verifyOutgoing: true })), context: new TlsContext({ ...CONTEXT, own: undefined }) };
     const client = await start(bare, "");
 
     const { certificate } = await client.requestCertificate(server.address, "request");
 
     assert.equal(certificate, `request for ${client.self.id}`);
     await assert.rejects(client.call({ address: server.address }, "KV.Get", { key: "x", options: READ } as never), { message: /No certificate was shown/ });
-    client.secure(await securityOf({ verifyOutgoing: true }, { name: "client.dc1.consul" }));
-    await until("the new certificate counts", () =>
+    client.secure(await createSecurity({ verifyOutgoing: true }, { name: "client.dc1.consul" }));
+    await until("the new certificate is in use", () =>
       client.call({ address: server.address }, "KV.Get", { key: "x", options: READ } as never).then(
         () => true,
         (error: Error) => /No KV.Get here/.test(error.message),
@@ -141,11 +141,11 @@ describe("Rpc by TLS", () => {
     );
   });
 
-  it("replaces open connections when the rules change, and loses no call that is under way", async () => {
-    const [caller, called] = [await start(await securityOf({})), await start(await securityOf({}))];
+  it("replaces open connections after a TLS change without losing pending calls", async () => {
+    const [caller, called] = [await start(await createSecurity({})), await start(await createSecurity({}))];
     let answer: ((value: never) => void) | undefined;
     called.serve(
-      backendOf({
+      createFakeBackend({
         "KV.Get": () =>
           new Promise((resolve) => {
             answer = resolve;
@@ -153,10 +153,10 @@ describe("Rpc by TLS", () => {
       }),
     );
     const waiting = caller.call({ address: called.address }, "KV.Get", { key: "x", options: READ } as never);
-    await until("the call is there", () => answer !== undefined);
+    await until("the call has arrived", () => answer !== undefined);
 
-    caller.secure(await securityOf(ALL));
-    called.secure(await securityOf(ALL));
+    caller.secure(await createSecurity(ALL));
+    called.secure(await createSecurity(ALL));
     assert.equal((await caller.greet(called.address)).id, called.self.id);
     answer?.("done" as never);
 

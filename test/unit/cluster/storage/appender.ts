@@ -1,9 +1,10 @@
 /**
- * Run as a process of its own, to be killed: appends batch after batch to the folder given and reports each that was acknowledged. With key files it encrypts
- * the folder with one after the other and with none, all the while.
+ * A child process for kill tests. Appends batches to the log in the specified directory and prints
+ * each acknowledged index. If key files are passed, it also cycles through them and through no
+ * encryption.
  */
 import { writeSync } from "node:fs";
-import { DataEncryption, openDataFolder, openLevel } from "../../../../src/cluster/storage/index.ts";
+import { DataEncryption, openDataDirectory, openLevel } from "../../../../src/cluster/storage/index.ts";
 import { realPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { batch, commands, hardState } from "./fixture.ts";
@@ -13,7 +14,7 @@ const real = realPlatform(new Scope(), { log: { level: "warn", write: (text) => 
 const [keyFile] = keyFiles;
 const encryption = keyFile === undefined ? undefined : await DataEncryption.open({ platform: real, folder, keyFile });
 const platform = { ...real, files: encryption?.files ?? real.files };
-if (encryption !== undefined) await openDataFolder({ platform, folder, encryption });
+if (encryption !== undefined) await openDataDirectory({ platform, folder, encryption });
 const storage = await openLevel({ platform, folder, encryption });
 const stored = await storage.log.load();
 let last: number = stored.entries.at(-1)?.index ?? 0;

@@ -3,37 +3,37 @@ import { randomBytes } from "node:crypto";
 import { copyFile, mkdir, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { DataEncryption, openDataFolder, openLevel } from "../../../../src/cluster/storage/index.ts";
+import { DataEncryption, openDataDirectory, openLevel } from "../../../../src/cluster/storage/index.ts";
 import { RealFiles } from "../../../../src/lib/platform/files.ts";
 import type { Files } from "../../../../src/lib/platform/index.ts";
 import { asIndex } from "../../../../src/lib/util/ids.ts";
 import { until } from "../../../support/until.ts";
-import { assertEntries, Bench, batch, commands, hardState, metaAt, saveSnapshot } from "./fixture.ts";
+import { assertEntries, batch, commands, hardState, metaAt, StorageFixture, saveSnapshot } from "./fixture.ts";
 
 const MARKER = "plain-text-marker";
 const TOKENS = "acl-tokens.json";
 
 describe("encryption of the data directory", () => {
-  it("is turned on, given another key and turned off while log and snapshots are in use, and nothing is lost", async () => {
-    await using server = await Server.create();
+  it("enables encryption, rotates the key and disables it online without losing data", async () => {
+    await using server = await TestDataDir.create();
     await server.use("", async ({ log, snapshots, files }) => {
-      await log.write(batch([...commands(1, 40, 1, 20_000), marked(41)], { hardState: hardState(3, "a") }));
+      await log.write(batch([...commands(1, 40, 1, 20_000), markerEntry(41)], { hardState: hardState(3, "a") }));
       await saveSnapshot({ log, snapshots, [Symbol.asyncDispose]: async () => undefined }, metaAt(5), Buffer.alloc(300_000, MARKER));
       await files.replace(join(server.folder, TOKENS), Buffer.from(MARKER));
     });
-    assert.notEqual(await server.filesWith(MARKER), 0);
+    assert.notEqual(await server.countFilesContaining(MARKER), 0);
 
     const first = await server.key("first");
     await server.use(first, async ({ encryption, log, files }) => {
-      await log.write(batch([marked(42)]));
-      await server.encrypted();
-      assert.equal(await server.filesWith(MARKER), 0);
+      await log.write(batch([markerEntry(42)]));
+      await server.waitUntilEncrypted();
+      assert.equal(await server.countFilesContaining(MARKER), 0);
       assert.equal(String(await files.read(join(server.folder, TOKENS))), MARKER);
 
       const second = await server.key("second");
       await (await encryption.prepare(second))();
-      await log.write(batch([marked(43)]));
-      await server.encrypted();
+      await log.write(batch([markerEntry(43)]));
+      await server.waitUntilEncrypted();
     });
     await assert.rejects(
       server.use(first, async () => undefined),
@@ -43,8 +43,8 @@ describe("encryption of the data directory", () => {
       server.use("", async () => undefined),
       { code: "config", message: /it is encrypted\. Set data_key_file/ },
     );
-    await assert.rejects(openDataFolder(server), { code: "config", message: /it is encrypted, and no key was given$/ });
-    assert.equal(await server.filesWith(MARKER), 0);
+    await assert.rejects(openDataDirectory(server), { code: "config", message: /it is encrypted, and no key was given$/ });
+    assert.equal(await server.countFilesContaining(MARKER), 0);
 
     await server.use(join(server.folder, "..", "second"), async ({ encryption, stored, snapshots, files }) => {
       assert.equal(stored.entries.length, 43);
@@ -55,7 +55,7 @@ describe("encryption of the data directory", () => {
       await snapshot?.close();
 
       await (await encryption.prepare(""))();
-      await until("nothing is encrypted any more", async () => (await readFile(join(server.folder, "format.json"), "utf8")) === '{"version":1}\n');
+      await until("the directory is decrypted", async () => (await readFile(join(server.folder, "format.json"), "utf8")) === '{"version":1}\n');
       assert.equal(String(await readFile(join(server.folder, TOKENS))), MARKER);
       assert.ok(!(await readdir(server.folder)).includes("encryption.json"));
       await files.replace(join(server.folder, TOKENS), Buffer.from("later"));
@@ -65,20 +65,20 @@ describe("encryption of the data directory", () => {
     await plain[Symbol.asyncDispose]();
   });
 
-  it("leaves nothing readable of what was written a moment before", async () => {
-    await using server = await Server.create();
+  it("leaves no plaintext of recently written entries", async () => {
+    await using server = await TestDataDir.create();
     const key = await server.key("key");
     await server.use("", async ({ encryption, log }) => {
-      await log.write(batch([marked(1), marked(2), marked(3)], { hardState: hardState(1, "a") }));
+      await log.write(batch([markerEntry(1), markerEntry(2), markerEntry(3)], { hardState: hardState(1, "a") }));
       await log.write(batch([], { truncateFrom: asIndex(3) }));
       await (await encryption.prepare(key))();
-      await server.encrypted();
-      assert.equal(await server.filesWith(MARKER), 0);
+      await server.waitUntilEncrypted();
+      assert.equal(await server.countFilesContaining(MARKER), 0);
     });
   });
 
-  it("refuses a file in the place of another, a changed one and one that was cut", async () => {
-    await using server = await Server.create();
+  it("rejects a swapped, modified or truncated file", async () => {
+    await using server = await TestDataDir.create();
     await server.use(await server.key("key"), async ({ files }) => {
       const [tokens, swarm] = [join(server.folder, TOKENS), join(server.folder, "swarm.json")];
       await files.replace(tokens, Buffer.alloc(200_000, "a"));
@@ -99,32 +99,32 @@ describe("encryption of the data directory", () => {
     });
   });
 
-  it("encrypts any file that the agent writes, and follows it through a key change", async () => {
-    await using server = await Server.create();
+  it("encrypts any file that the agent writes and re-encrypts it on a key change", async () => {
+    await using server = await TestDataDir.create();
     const path = join(server.folder, "new-feature", "state.json");
     await server.use(await server.key("first"), async ({ encryption, files }) => {
       await files.makeFolder(join(server.folder, "new-feature"));
       await files.replace(path, Buffer.from(MARKER));
-      assert.equal(await server.filesWith(MARKER), 0);
+      assert.equal(await server.countFilesContaining(MARKER), 0);
       await (await encryption.prepare(await server.key("second")))();
-      await server.encrypted();
+      await server.waitUntilEncrypted();
       assert.equal(String(await files.read(path)), MARKER);
       assert.deepEqual(await encryption.format.read(), { logVersion: 2, encrypted: true });
     });
   });
 
   it("encrypts files that an earlier version left in plain text, but not the operator's", async () => {
-    await using server = await Server.create();
+    await using server = await TestDataDir.create();
     const key = await server.key("key");
-    await server.use(key, async () => void (await server.encrypted()));
+    await server.use(key, async () => void (await server.waitUntilEncrypted()));
     await writeFile(join(server.folder, "auto-config.json"), MARKER);
     await writeFile(join(server.folder, "agent.hcl"), "server = true");
-    await server.use(key, async () => void (await until("no plain text is left", async () => (await server.filesWith(MARKER)) === 0)));
+    await server.use(key, async () => void (await until("no plain text is left", async () => (await server.countFilesContaining(MARKER)) === 0)));
     assert.equal(await readFile(join(server.folder, "agent.hcl"), "utf8"), "server = true");
   });
 
   it("reads one version of a file that is re-encrypted in the middle of the read", async () => {
-    await using server = await Server.create();
+    await using server = await TestDataDir.create();
     const path = join(server.folder, TOKENS);
     const real = new RealFiles();
     let afterHeader: (() => Promise<void>) | undefined;
@@ -137,13 +137,13 @@ describe("encryption of the data directory", () => {
     };
     const platform = { ...server.platform, files: Object.assign(new RealFiles(), { readAt }) };
     const encryption = await DataEncryption.open({ platform, folder: server.folder, keyFile: await server.key("first") });
-    await using _folder = await openDataFolder({ platform, folder: server.folder, encryption });
+    await using _folder = await openDataDirectory({ platform, folder: server.folder, encryption });
     await encryption.files.replace(path, Buffer.alloc(200_000, "a"));
-    await server.encrypted();
+    await server.waitUntilEncrypted();
 
     afterHeader = async () => {
       await (await encryption.prepare(await server.key("second")))();
-      await server.encrypted();
+      await server.waitUntilEncrypted();
     };
 
     assert.deepEqual(await encryption.files.readAt(path, 70_000, 1000), Buffer.alloc(1000, "a"));
@@ -151,10 +151,10 @@ describe("encryption of the data directory", () => {
 
   for (const from of ["plain text", "another key"]) {
     it(`finishes a change from ${from} despite damaged snapshots and stray copies`, async () => {
-      await using server = await Server.create();
+      await using server = await TestDataDir.create();
       const first = from === "plain text" ? "" : await server.key("first");
       await server.use(first, async ({ log, snapshots, files }) => {
-        await log.write(batch([marked(1), marked(2)], { hardState: hardState(1, "a") }));
+        await log.write(batch([markerEntry(1), markerEntry(2)], { hardState: hardState(1, "a") }));
         for (const index of [1, 2])
           await saveSnapshot({ log, snapshots, [Symbol.asyncDispose]: async () => undefined }, metaAt(index), Buffer.alloc(5000, MARKER));
         await files.replace(join(server.folder, TOKENS), Buffer.from("tokens"));
@@ -164,30 +164,30 @@ describe("encryption of the data directory", () => {
 
       await server.use(first, async ({ encryption }) => {
         await (await encryption.prepare(await server.key("second")))();
-        await server.encrypted();
+        await server.waitUntilEncrypted();
       });
 
-      assert.equal(await server.filesWith(MARKER), 0);
+      assert.equal(await server.countFilesContaining(MARKER), 0);
     });
   }
 
   it("refuses a directory whose encryption.json is missing, even if only the log is encrypted", async () => {
-    await using server = await Server.create();
+    await using server = await TestDataDir.create();
     const key = await server.key("key");
-    await server.use(key, ({ log }) => log.write(batch([marked(1)], { hardState: hardState(1, "a") })));
+    await server.use(key, ({ log }) => log.write(batch([markerEntry(1)], { hardState: hardState(1, "a") })));
     await rm(join(server.folder, "encryption.json"));
     await assert.rejects(DataEncryption.open({ ...server, keyFile: key }), { code: "corrupt", message: /"encryption\.json" is missing/ });
   });
 
   it("opens a plaintext directory that a crash left marked as encrypted", async () => {
-    await using server = await Server.create();
-    await server.use("", ({ log }) => log.write(batch([marked(1)], { hardState: hardState(1, "a") })));
+    await using server = await TestDataDir.create();
+    await server.use("", ({ log }) => log.write(batch([markerEntry(1)], { hardState: hardState(1, "a") })));
     await writeFile(join(server.folder, "format.json"), '{"version":2}\n');
     await server.use("", async ({ stored }) => assert.equal(stored.entries.length, 1));
   });
 
   it("does not mistake a snapshot that cannot be read for a damaged one", async () => {
-    await using server = await Server.create();
+    await using server = await TestDataDir.create();
     const snapshot = join(server.folder, "raft", "snapshots", "1-1-1");
     await server.use("", async () => undefined);
     // Unlike a permission error, this fails for root too.
@@ -196,8 +196,8 @@ describe("encryption of the data directory", () => {
     assert.deepEqual(await readdir(snapshot), ["meta.json"]);
   });
 
-  it("takes keys as keygen and swarm print them, and shows none in its messages", async () => {
-    await using server = await Server.create();
+  it("accepts keygen and swarm unlock keys and never includes a key in errors", async () => {
+    await using server = await TestDataDir.create();
     const secret = randomBytes(32).toString("base64");
     for (const [text, wrong] of [
       [`${secret}\n`, false],
@@ -230,20 +230,20 @@ interface Opened extends Pick<Awaited<ReturnType<typeof openLevel>>, "log" | "sn
   readonly stored: Stored;
 }
 
-/** A data directory that is opened and closed as a server does it. */
-class Server implements AsyncDisposable {
+/** A data directory that is opened and closed the way a server does. */
+class TestDataDir implements AsyncDisposable {
   readonly folder: string;
-  readonly platform: Bench["platform"];
-  readonly #bench: Bench;
+  readonly platform: StorageFixture["platform"];
+  readonly #bench: StorageFixture;
 
-  private constructor(bench: Bench) {
+  private constructor(bench: StorageFixture) {
     this.#bench = bench;
     this.platform = bench.platform;
     this.folder = join(bench.folder, "data");
   }
 
-  static async create(): Promise<Server> {
-    return new Server(await Bench.create());
+  static async create(): Promise<TestDataDir> {
+    return new TestDataDir(await StorageFixture.create());
   }
 
   async key(name: string): Promise<string> {
@@ -256,18 +256,18 @@ class Server implements AsyncDisposable {
     const { folder } = this;
     const encryption = await DataEncryption.open({ ...this, keyFile });
     const platform = { ...this.platform, files: encryption.files };
-    await using _folder = await openDataFolder({ platform, folder, encryption });
+    await using _folder = await openDataDirectory({ platform, folder, encryption });
     await using storage = await openLevel({ platform, folder, encryption });
     await run({ ...storage, encryption, files: encryption.files, stored: await storage.log.load() });
   }
 
-  encrypted(): Promise<boolean> {
+  waitUntilEncrypted(): Promise<boolean> {
     return until("everything is encrypted with the newest key", async () =>
       /"complete":true/.test(await readFile(join(this.folder, "encryption.json"), "utf8")),
     );
   }
 
-  async filesWith(text: string): Promise<number> {
+  async countFilesContaining(text: string): Promise<number> {
     let count = 0;
     for (const name of await readdir(this.folder, { recursive: true })) {
       const path = join(this.folder, name);
@@ -281,7 +281,7 @@ class Server implements AsyncDisposable {
   }
 }
 
-function marked(index: number) {
+function markerEntry(index: number) {
   const [entry] = commands(index, index);
   assert.ok(entry?.kind === "command");
   return { ...entry, data: Buffer.alloc(5000, MARKER) };

@@ -8,8 +8,8 @@ import { type RealPlatform, realPlatform } from "../../../../src/lib/platform/in
 import { asIndex, asNodeId, asTerm } from "../../../../src/lib/util/ids.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 
-/** A folder that goes away with the test, and a platform whose log lines are kept. */
-export class Bench implements AsyncDisposable {
+/** A temporary directory and a platform that captures log lines. */
+export class StorageFixture implements AsyncDisposable {
   readonly folder: string;
   readonly lines: string[] = [];
   readonly platform: RealPlatform;
@@ -20,8 +20,8 @@ export class Bench implements AsyncDisposable {
     this.platform = realPlatform(this.#scope, { log: { level: "debug", write: (text) => void this.lines.push(text) } });
   }
 
-  static async create(): Promise<Bench> {
-    return new Bench(await mkdtemp(join(tmpdir(), "kvorum-storage-")));
+  static async create(): Promise<StorageFixture> {
+    return new StorageFixture(await mkdtemp(join(tmpdir(), "kvorum-storage-")));
   }
 
   get logFolder(): string {
@@ -32,8 +32,8 @@ export class Bench implements AsyncDisposable {
     return openLevel({ platform: this.platform, folder });
   }
 
-  /** What a server that starts now would find. */
-  async found(folder = this.folder): Promise<StoredRaft> {
+  /** Opens the storage and returns what a starting server would load. */
+  async loadStored(folder = this.folder): Promise<StoredRaft> {
     await using storage = await this.open(folder);
     return await storage.log.load();
   }
@@ -73,11 +73,11 @@ export async function saveSnapshot(storage: RaftStorage, meta: SnapshotMeta, con
 }
 
 export function assertEntries(actual: readonly Entry[], expected: readonly Entry[], note = ""): void {
-  assert.deepEqual(actual.map(plain), expected.map(plain), note);
+  assert.deepEqual(actual.map(describeEntry), expected.map(describeEntry), note);
 }
 
-/** Numbers of one seed (mulberry32). */
-export function chanceOf(seed: number): (below: number) => number {
+/** Returns a seeded random number generator (mulberry32). */
+export function createSeededRandom(seed: number): (below: number) => number {
   let state = seed;
   return (below) => {
     state = (state + 0x6d2b79f5) | 0;
@@ -87,7 +87,7 @@ export function chanceOf(seed: number): (below: number) => number {
   };
 }
 
-function plain(entry: Entry): string {
+function describeEntry(entry: Entry): string {
   const body = entry.kind === "command" ? Buffer.from(entry.data).toString("base64") : entry.kind === "config" ? JSON.stringify(entry.configuration) : "";
   return `${entry.kind} ${entry.term} ${entry.index} ${body}`;
 }

@@ -7,19 +7,19 @@ import { FormatFile } from "../../../../src/cluster/storage/format.ts";
 import { FormatGuard } from "../../../../src/cluster/storage/format-guard.ts";
 import { encodeCommand, entryVersion, snapshotVersion } from "../../../../src/server/state/index.ts";
 import { assertDone, StoreHarness as StateBench } from "../../server/state/harness.ts";
-import { Bench } from "./fixture.ts";
+import { StorageFixture } from "./fixture.ts";
 
-const readFormat = async (bench: Bench): Promise<unknown> => JSON.parse(await readFile(join(bench.folder, "format.json"), "utf8"));
+const readFormat = async (bench: StorageFixture): Promise<unknown> => JSON.parse(await readFile(join(bench.folder, "format.json"), "utf8"));
 
-async function createFile(bench: Bench): Promise<FormatFile> {
+async function createFile(bench: StorageFixture): Promise<FormatFile> {
   const file = new FormatFile(bench.platform.files, bench.folder);
   await file.update();
   return file;
 }
 
 describe("the data format number", () => {
-  it("keeps the numbers of earlier releases until the log version rises, and never falls", async () => {
-    await using bench = await Bench.create();
+  it("keeps the numbers of earlier releases until the log version increases, and never decreases", async () => {
+    await using bench = await StorageFixture.create();
     const file = await createFile(bench);
     await file.update({ encrypted: true });
     assert.deepEqual(await readFormat(bench), { version: 2 });
@@ -29,8 +29,8 @@ describe("the data format number", () => {
     assert.deepEqual(await file.read(), { logVersion: 2, encrypted: true });
   });
 
-  it("rises before a newer log entry is written", async () => {
-    await using bench = await Bench.create();
+  it("increases before a newer log entry is written", async () => {
+    await using bench = await StorageFixture.create();
     const atWrite: unknown[] = [];
     const write = new FormatGuard(await createFile(bench), { entryVersion, snapshotVersion }).wrapWrite(async () => void atWrite.push(await readFormat(bench)));
     for (const data of [encodeCommand({ type: "kv.reap", body: { upTo: 1 } }), encodeCommand({ type: "version.raise", body: { version: 2 } })]) {
@@ -39,8 +39,8 @@ describe("the data format number", () => {
     assert.deepEqual(atWrite, [{ version: 1 }, { version: 3, encrypted: false }]);
   });
 
-  it("rises before a newer snapshot is written", async () => {
-    await using bench = await Bench.create();
+  it("increases before a newer snapshot is written", async () => {
+    await using bench = await StorageFixture.create();
     const atWrite: unknown[] = [];
     const sink = { write: async () => void atWrite.push(await readFormat(bench)) };
     const snapshots = new FormatGuard(await createFile(bench), { entryVersion, snapshotVersion }).wrapSnapshots({

@@ -5,21 +5,21 @@ import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { DataEncryption, openDataFolder, openLevel } from "../../../../src/cluster/storage/index.ts";
+import { DataEncryption, openDataDirectory, openLevel } from "../../../../src/cluster/storage/index.ts";
 import { until } from "../../../support/until.ts";
-import { assertEntries, Bench, chanceOf, commands } from "./fixture.ts";
+import { assertEntries, commands, createSeededRandom, StorageFixture } from "./fixture.ts";
 
 const ROUNDS = 4;
 
-describe("storage of a process that is killed (kill -9)", () => {
-  it(`holds every acknowledged entry, ${ROUNDS} times in a row`, async () => {
-    await using bench = await Bench.create();
-    const chance = chanceOf(7);
+describe("storage after kill -9", () => {
+  it(`keeps every acknowledged entry across ${ROUNDS} kills`, async () => {
+    await using bench = await StorageFixture.create();
+    const random = createSeededRandom(7);
     let least = 0;
     for (let term = 1; term <= ROUNDS; term++) {
-      least = await appendUntilKilled(bench.folder, { term, afterAcks: 20 + chance(400) });
+      least = await appendUntilKilled(bench.folder, { term, afterAcks: 20 + random(400) });
 
-      const { entries, hardState } = await bench.found();
+      const { entries, hardState } = await bench.loadStored();
       const last = entries.at(-1)?.index ?? 0;
       assert.ok(last >= least, `acknowledged up to ${least}, found up to ${last}`);
       assert.equal(hardState.term, term);
@@ -31,19 +31,19 @@ describe("storage of a process that is killed (kill -9)", () => {
     }
   });
 
-  it(`and while its folder is encrypted, given other keys and made plain text again`, async () => {
-    await using bench = await Bench.create();
+  it("keeps every acknowledged entry when killed during key changes", async () => {
+    await using bench = await StorageFixture.create();
     const keys = [randomBytes(32).toString("base64"), randomBytes(32).toString("base64")];
     const keyFiles = [join(bench.folder, "a"), join(bench.folder, "b")];
     await writeFile(keyFiles[0] ?? "", keys.join("\n"));
     await writeFile(keyFiles[1] ?? "", keys.reverse().join("\n"));
     const folder = join(bench.folder, "data");
-    const chance = chanceOf(11);
+    const random = createSeededRandom(11);
     for (let term = 1; term <= ROUNDS; term++) {
-      const least = await appendUntilKilled(folder, { term, afterAcks: 20 + chance(300), keyFiles });
+      const least = await appendUntilKilled(folder, { term, afterAcks: 20 + random(300), keyFiles });
       const encryption = await DataEncryption.open({ platform: bench.platform, folder, keyFile: keyFiles[0] ?? "" });
       const platform = { ...bench.platform, files: encryption.files };
-      await using _data = await openDataFolder({ platform, folder, encryption });
+      await using _data = await openDataDirectory({ platform, folder, encryption });
       await using storage = await openLevel({ platform, folder, encryption });
       const { entries } = await storage.log.load();
       assert.ok((entries.at(-1)?.index ?? 0) >= least, `acknowledged up to ${least}, found up to ${entries.at(-1)?.index}`);
@@ -52,37 +52,37 @@ describe("storage of a process that is killed (kill -9)", () => {
   });
 });
 
-describe("encryption that is turned off, on and off again while the log is written anew", () => {
-  it("keeps the key in between until the log has been written once more", async () => {
-    await using bench = await Bench.create();
+describe("toggling encryption during re-encryption", () => {
+  it("retains the intermediate key until the log has been re-encrypted again", async () => {
+    await using bench = await StorageFixture.create();
     const { platform, folder } = bench;
     const keyFile = join(folder, "key");
     await writeFile(keyFile, randomBytes(32).toString("base64"));
     const encryption = await DataEncryption.open({ platform, folder, keyFile });
     const use = async (file: string): Promise<void> => (await encryption.prepare(file))();
     let record = encryption.keys.seal("log", Buffer.from("entry"));
-    const writeAnew = (): void => {
+    const reseal = (): void => {
       record = encryption.keys.seal("log", encryption.keys.open("log", record) ?? Buffer.from("lost"));
     };
     let isInterrupted = false;
     using _log = encryption.attach({
-      async encryptAnew() {
-        if (encryption.keys.current !== 0 || isInterrupted) return writeAnew();
+      async reencrypt() {
+        if (encryption.keys.current !== 0 || isInterrupted) return reseal();
         isInterrupted = true;
         await use(keyFile);
-        writeAnew();
+        reseal();
         await use("");
       },
     });
     await using _owned = await encryption.own();
 
     await use("");
-    await until("the keys are forgotten", () => encryption.keys.isEmpty);
+    await until("the keys are dropped", () => encryption.keys.isEmpty);
     assert.deepEqual([isInterrupted, record.toString()], [true, "entry"]);
   });
 });
 
-/** The last index that the process said it had on disk. */
+/** Runs the appender, kills it, and returns the last index that it acknowledged. */
 async function appendUntilKilled(
   folder: string,
   plan: { readonly term: number; readonly afterAcks: number; readonly keyFiles?: readonly string[] },

@@ -3,17 +3,17 @@ import { describe, it } from "node:test";
 import type { Entry } from "../../../../src/cluster/raft/index.ts";
 import { asIndex, asTerm } from "../../../../src/lib/util/ids.ts";
 import { until } from "../../../support/until.ts";
-import { assertEntries, Bench, batch, chanceOf, command, commands, hardState, metaAt, saveSnapshot } from "./fixture.ts";
+import { assertEntries, batch, command, commands, createSeededRandom, hardState, metaAt, StorageFixture, saveSnapshot } from "./fixture.ts";
 
 describe("LevelLog", () => {
-  it("starts with nothing (Raft paper, figure 2)", async () => {
-    await using bench = await Bench.create();
+  it("starts empty (Raft paper, figure 2)", async () => {
+    await using bench = await StorageFixture.create();
 
-    assert.deepEqual(await bench.found(), { hardState: hardState(0), snapshot: undefined, entries: [] });
+    assert.deepEqual(await bench.loadStored(), { hardState: hardState(0), snapshot: undefined, entries: [] });
   });
 
-  it("gives back vote, term and every kind of entry", async () => {
-    await using bench = await Bench.create();
+  it("persists the vote, the term and every kind of entry", async () => {
+    await using bench = await StorageFixture.create();
     const entries: Entry[] = [
       { kind: "config", index: asIndex(1), term: asTerm(1), configuration: metaAt(1).configuration },
       { kind: "noop", index: asIndex(2), term: asTerm(2) },
@@ -27,14 +27,14 @@ describe("LevelLog", () => {
       await storage.log.write(batch(entries, { hardState: hardState(2, "someone") }));
     }
 
-    const stored = await bench.found();
+    const stored = await bench.loadStored();
 
     assert.deepEqual(stored.hardState, hardState(2, "someone"));
     assertEntries(stored.entries, entries);
   });
 
-  it("truncates and appends in one step, also in the middle of a batch stored before", async () => {
-    await using bench = await Bench.create();
+  it("truncates and appends atomically, even within an earlier batch", async () => {
+    await using bench = await StorageFixture.create();
     {
       await using storage = await bench.open();
       await storage.log.load();
@@ -44,11 +44,11 @@ describe("LevelLog", () => {
       await storage.log.write(batch([command(6, 3)]));
     }
 
-    assertEntries((await bench.found()).entries, [...commands(1, 4), command(5, 2), command(6, 3)]);
+    assertEntries((await bench.loadStored()).entries, [...commands(1, 4), command(5, 2), command(6, 3)]);
   });
 
-  it("forgets what a snapshot holds and keeps the tail", async () => {
-    await using bench = await Bench.create();
+  it("compacts entries covered by a snapshot and keeps the tail", async () => {
+    await using bench = await StorageFixture.create();
     {
       await using storage = await bench.open();
       await storage.log.load();
@@ -57,14 +57,14 @@ describe("LevelLog", () => {
       await storage.log.compact(asIndex(30));
     }
 
-    const stored = await bench.found();
+    const stored = await bench.loadStored();
 
     assert.deepEqual(stored.snapshot, metaAt(40));
     assertEntries(stored.entries, commands(31, 50));
   });
 
-  it("gives the space of forgotten entries back", async () => {
-    await using bench = await Bench.create();
+  it("reclaims the disk space of compacted entries", async () => {
+    await using bench = await StorageFixture.create();
     await using storage = await bench.open();
     await storage.log.load();
     for (let at = 0; at < 30; at++) await storage.log.write(batch(commands(at * 100 + 1, at * 100 + 100, 1, 10_000), { hardState: hardState(1) }));
@@ -73,11 +73,11 @@ describe("LevelLog", () => {
 
     await storage.log.compact(asIndex(2900));
 
-    await until("less than 10 of 30 million bytes on disk", () => diskBytes() > 0 && diskBytes() < 10_000_000);
+    await until("disk usage drops from 30 MB to below 10 MB", () => diskBytes() > 0 && diskBytes() < 10_000_000);
   });
 
-  it("begins anew behind an installed snapshot", async () => {
-    await using bench = await Bench.create();
+  it("continues the log after an installed snapshot", async () => {
+    await using bench = await StorageFixture.create();
     {
       await using storage = await bench.open();
       await storage.log.load();
@@ -87,11 +87,11 @@ describe("LevelLog", () => {
       await storage.log.write(batch(commands(101, 103, 4)));
     }
 
-    assertEntries((await bench.found()).entries, commands(101, 103, 4));
+    assertEntries((await bench.loadStored()).entries, commands(101, 103, 4));
   });
 
-  it("drops a log that an installed snapshot contradicts, when the crash came before the log was cut", async () => {
-    await using bench = await Bench.create();
+  it("discards a log that conflicts with an installed snapshot after a crash before compaction", async () => {
+    await using bench = await StorageFixture.create();
     {
       await using storage = await bench.open();
       await storage.log.load();
@@ -99,17 +99,17 @@ describe("LevelLog", () => {
       await saveSnapshot(storage, metaAt(10, 2));
     }
 
-    assert.deepEqual(await bench.found(), { hardState: hardState(3), snapshot: metaAt(10, 2), entries: [] });
+    assert.deepEqual(await bench.loadStored(), { hardState: hardState(3), snapshot: metaAt(10, 2), entries: [] });
     {
       await using storage = await bench.open();
       await storage.log.load();
       await storage.log.write(batch(commands(11, 12, 3)));
     }
-    assertEntries((await bench.found()).entries, commands(11, 12, 3));
+    assertEntries((await bench.loadStored()).entries, commands(11, 12, 3));
   });
 
-  it("refuses a log that was cut when the snapshot has gone", async () => {
-    await using bench = await Bench.create();
+  it("rejects a compacted log whose snapshot is missing", async () => {
+    await using bench = await StorageFixture.create();
     {
       await using storage = await bench.open();
       await storage.log.load();
@@ -117,11 +117,11 @@ describe("LevelLog", () => {
       await storage.log.compact(asIndex(10));
     }
 
-    await assert.rejects(bench.found(), { code: "corrupt", message: /cut up to index 10, but of the snapshots none is there/ });
+    await assert.rejects(bench.loadStored(), { code: "corrupt", message: /cut up to index 10, but of the snapshots none is there/ });
   });
 
-  it("refuses writes once closed", async () => {
-    await using bench = await Bench.create();
+  it("rejects writes after it is closed", async () => {
+    await using bench = await StorageFixture.create();
     const storage = await bench.open();
     await storage.log.load();
     await storage[Symbol.asyncDispose]();
@@ -129,17 +129,17 @@ describe("LevelLog", () => {
     await assert.rejects(storage.log.write(batch([command(1)])), { code: "unavailable" });
   });
 
-  it("is one process's at a time", async () => {
-    await using bench = await Bench.create();
+  it("cannot be opened twice", async () => {
+    await using bench = await StorageFixture.create();
     await using _storage = await bench.open();
 
     await assert.rejects(bench.open(), { code: "disk", message: /another process uses it/ });
   });
 
   for (let seed = 1; seed <= 8; seed++) {
-    it(`holds what a plain list would after any writes, cuts and restarts, seed=${seed}`, async () => {
-      await using bench = await Bench.create();
-      const chance = chanceOf(seed);
+    it(`matches a list model after random writes, compactions and restarts, seed=${seed}`, async () => {
+      await using bench = await StorageFixture.create();
+      const random = createSeededRandom(seed);
       let entries: Entry[] = [];
       let term = 1;
       let first = 1;
@@ -147,20 +147,20 @@ describe("LevelLog", () => {
       let storage = await bench.open();
       await storage.log.load();
       for (let step = 0; step < 60; step++) {
-        const dice = chance(10);
-        if (dice < 7) {
-          const truncateFrom = chance(3) === 0 && last >= first ? first + chance(last - first + 1) : undefined;
+        const roll = random(10);
+        if (roll < 7) {
+          const truncateFrom = random(3) === 0 && last >= first ? first + random(last - first + 1) : undefined;
           if (truncateFrom !== undefined) {
             last = truncateFrom - 1;
             term++;
             entries = entries.filter(({ index }) => index < truncateFrom);
           }
-          const added = commands(last + 1, last + chance(40), term, chance(20) === 0 ? 70_000 : chance(200));
+          const added = commands(last + 1, last + random(40), term, random(20) === 0 ? 70_000 : random(200));
           await storage.log.write(batch(added, { hardState: hardState(term), truncateFrom: truncateFrom === undefined ? undefined : asIndex(truncateFrom) }));
           entries.push(...added);
           last += added.length;
-        } else if (dice === 7 && last > first) {
-          const upTo = first + chance(last - first);
+        } else if (roll === 7 && last > first) {
+          const upTo = first + random(last - first);
           await saveSnapshot(storage, metaAt(upTo, entries.find(({ index }) => index === upTo)?.term ?? 1));
           await storage.log.compact(asIndex(upTo));
           first = upTo + 1;

@@ -5,13 +5,13 @@ import { describe, it } from "node:test";
 import type { SnapshotSource } from "../../../../src/cluster/raft/index.ts";
 import { openMemory } from "../../../../src/cluster/storage/index.ts";
 import { asIndex } from "../../../../src/lib/util/ids.ts";
-import { Bench, batch, commands, hardState, metaAt, saveSnapshot } from "./fixture.ts";
+import { batch, commands, hardState, metaAt, StorageFixture, saveSnapshot } from "./fixture.ts";
 
 const STATE = Buffer.from(Array.from({ length: 700_001 }, (_, at) => (at * 31) % 253));
 
 describe("snapshot store", () => {
-  it("gives back the newest at any offset, also after a restart", async () => {
-    await using bench = await Bench.create();
+  it("reads the newest snapshot at any offset after a restart", async () => {
+    await using bench = await StorageFixture.create();
     {
       await using storage = await bench.open();
       await saveSnapshot(storage, metaAt(5), Buffer.from("old"));
@@ -34,21 +34,21 @@ describe("snapshot store", () => {
     }
   });
 
-  it("keeps two, and one more for as long as it is read", async () => {
-    await using bench = await Bench.create();
+  it("retains two snapshots, plus any that are being read", async () => {
+    await using bench = await StorageFixture.create();
     await using storage = await bench.open();
     await saveSnapshot(storage, metaAt(1), STATE);
     const reading = await newest(storage);
     for (const index of [2, 3, 4]) await saveSnapshot(storage, metaAt(index));
 
-    assert.deepEqual(await folders(bench), ["1-1-1", "1-3-3", "1-4-4"]);
+    assert.deepEqual(await listSnapshotDirs(bench), ["1-1-1", "1-3-3", "1-4-4"]);
     assert.equal((await reading.readAt(0, 20)).length, 20);
     await reading.close();
-    assert.deepEqual(await folders(bench), ["1-3-3", "1-4-4"]);
+    assert.deepEqual(await listSnapshotDirs(bench), ["1-3-3", "1-4-4"]);
   });
 
-  it("puts a second one of the same entry in force, for a forced configuration", async () => {
-    await using bench = await Bench.create();
+  it("prefers the later of two snapshots at the same index (forced configuration)", async () => {
+    await using bench = await StorageFixture.create();
     const forced = { ...metaAt(5), configuration: { servers: [] } };
     {
       await using storage = await bench.open();
@@ -56,33 +56,33 @@ describe("snapshot store", () => {
       await saveSnapshot(storage, forced);
     }
 
-    assert.deepEqual((await bench.found()).snapshot, forced);
+    assert.deepEqual((await bench.loadStored()).snapshot, forced);
   });
 
-  it("shows nothing of one that was not committed, and removes what a crash left", async () => {
-    await using bench = await Bench.create();
-    await using crashed = await Bench.create();
+  it("hides an uncommitted snapshot and removes crash leftovers", async () => {
+    await using bench = await StorageFixture.create();
+    await using crashed = await StorageFixture.create();
     {
       await using storage = await bench.open();
       const sink = await storage.snapshots.create(metaAt(7));
       await sink.write(STATE);
       assert.equal(await storage.snapshots.latest(), undefined);
-      await cp(snapshotsFolder(bench), snapshotsFolder(crashed), { recursive: true });
+      await cp(snapshotsDir(bench), snapshotsDir(crashed), { recursive: true });
       await sink.abort();
     }
-    assert.deepEqual(await folders(bench), []);
-    assert.deepEqual(await folders(crashed), ["tmp-1-7-1"]);
+    assert.deepEqual(await listSnapshotDirs(bench), []);
+    assert.deepEqual(await listSnapshotDirs(crashed), ["tmp-1-7-1"]);
 
-    assert.equal((await crashed.found()).snapshot, undefined);
-    assert.deepEqual(await folders(crashed), []);
+    assert.equal((await crashed.loadStored()).snapshot, undefined);
+    assert.deepEqual(await listSnapshotDirs(crashed), []);
   });
 
-  it("refuses the byte that is wrong when it is read", async () => {
-    await using bench = await Bench.create();
+  it("rejects a read from a corrupted block", async () => {
+    await using bench = await StorageFixture.create();
     await using storage = await bench.open();
     await saveSnapshot(storage, metaAt(9), STATE);
     const source = await newest(storage);
-    await spoil(join(snapshotsFolder(bench), "1-9-1", "state.bin"), 300_000);
+    await flipBit(join(snapshotsDir(bench), "1-9-1", "state.bin"), 300_000);
 
     assert.equal((await source.readAt(0, 1000)).length, 1000);
     await assert.rejects(source.readAt(299_999, 1), { code: "corrupt", message: /state\.bin": the block at byte 262144 fails its checksum/ });
@@ -91,38 +91,38 @@ describe("snapshot store", () => {
 
 describe("a damaged snapshot", () => {
   const damages: Readonly<Record<string, (folder: string) => Promise<void>>> = {
-    "state.bin spoilt": (folder) => spoil(join(folder, "state.bin"), 5),
+    "state.bin spoilt": (folder) => flipBit(join(folder, "state.bin"), 5),
     "state.bin cut": (folder) => truncate(join(folder, "state.bin"), 3),
-    "meta.json spoilt": (folder) => spoil(join(folder, "meta.json"), 40),
+    "meta.json spoilt": (folder) => flipBit(join(folder, "meta.json"), 40),
     "meta.json not there": (folder) => truncate(join(folder, "meta.json"), 0),
   };
   for (const [name, damage] of Object.entries(damages)) {
-    it(`gives way to the one before it while the log reaches back so far: ${name}`, async () => {
-      await using bench = await Bench.create();
+    it(`falls back to the previous snapshot if the log reaches back to it: ${name}`, async () => {
+      await using bench = await StorageFixture.create();
       await withTwoSnapshots(bench, 10);
-      await damage(join(snapshotsFolder(bench), "1-20-2"));
+      await damage(join(snapshotsDir(bench), "1-20-2"));
 
-      const stored = await bench.found();
+      const stored = await bench.loadStored();
 
       assert.deepEqual(stored.snapshot, metaAt(10));
       assert.equal(stored.entries.at(-1)?.index, 30);
       assert.match(bench.lines.join(""), /Set aside a damaged snapshot/);
-      assert.deepEqual(await folders(bench), ["1-10-1", "damaged-1-20-2"]);
+      assert.deepEqual(await listSnapshotDirs(bench), ["1-10-1", "damaged-1-20-2"]);
     });
 
-    it(`stops the server when the log was cut behind the one before it: ${name}`, async () => {
-      await using bench = await Bench.create();
+    it(`fails to open if the log was compacted past the previous snapshot: ${name}`, async () => {
+      await using bench = await StorageFixture.create();
       await withTwoSnapshots(bench, 15);
-      await damage(join(snapshotsFolder(bench), "1-20-2"));
+      await damage(join(snapshotsDir(bench), "1-20-2"));
 
-      await assert.rejects(bench.found(), { code: "corrupt", message: /cut up to index 15, but of the snapshots the newest whole one ends at 10/ });
-      assert.deepEqual(await folders(bench), ["1-10-1", "1-20-2"]);
+      await assert.rejects(bench.loadStored(), { code: "corrupt", message: /cut up to index 15, but of the snapshots the newest whole one ends at 10/ });
+      assert.deepEqual(await listSnapshotDirs(bench), ["1-10-1", "1-20-2"]);
     });
   }
 });
 
-describe("storage in memory", () => {
-  it("starts with nothing, takes everything and keeps the newest snapshot", async () => {
+describe("in-memory storage", () => {
+  it("starts empty, accepts all writes and keeps the newest snapshot", async () => {
     await using storage = openMemory();
     assert.deepEqual(await storage.log.load(), { hardState: hardState(0), snapshot: undefined, entries: [] });
     await storage.log.write(batch(commands(1, 3), { hardState: hardState(1) }));
@@ -137,7 +137,7 @@ describe("storage in memory", () => {
   });
 });
 
-async function withTwoSnapshots(bench: Bench, cutAt: number): Promise<void> {
+async function withTwoSnapshots(bench: StorageFixture, cutAt: number): Promise<void> {
   await using storage = await bench.open();
   await storage.log.load();
   for (const entry of commands(1, 30)) await storage.log.write(batch([entry], { hardState: hardState(1) }));
@@ -152,16 +152,16 @@ async function newest(storage: { readonly snapshots: { latest(): Promise<Snapsho
   return source;
 }
 
-function snapshotsFolder(bench: Bench): string {
+function snapshotsDir(bench: StorageFixture): string {
   return join(bench.folder, "raft", "snapshots");
 }
 
-async function folders(bench: Bench): Promise<string[]> {
-  await mkdir(snapshotsFolder(bench), { recursive: true });
-  return (await readdir(snapshotsFolder(bench))).sort();
+async function listSnapshotDirs(bench: StorageFixture): Promise<string[]> {
+  await mkdir(snapshotsDir(bench), { recursive: true });
+  return (await readdir(snapshotsDir(bench))).sort();
 }
 
-async function spoil(path: string, at: number): Promise<void> {
+async function flipBit(path: string, at: number): Promise<void> {
   const file = await open(path, "r+");
   const { buffer } = await file.read(Buffer.alloc(1), 0, 1, at);
   await file.write(Buffer.from([(buffer[0] ?? 0) ^ 1]), 0, 1, at);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { AssignedWork } from "../../../../src/daemon/lifecycle/assigned-work.ts";
+import { AssignmentWatcher } from "../../../../src/daemon/lifecycle/assignment-watcher.ts";
 import type { Assignments, Backend, RequestOf, SwarmChange } from "../../../../src/model/index.ts";
 import { MAX_ASSIGNMENT_HISTORY } from "../../../../src/server/state/limits.ts";
 import { HandClock } from "../../../support/hand-clock.ts";
@@ -11,8 +11,8 @@ const node = (id: string): SwarmChange => ({ table: "nodes", seen: undefined, pu
 const using = (id: string) => ({ ForceUpdate: 0, ContainerSpec: { Secrets: [{ SecretID: id, SecretName: id }] } });
 const many = (count: number, nodeId: string): readonly SwarmChange[] => Array.from({ length: count }, (_, at) => task(`many${at}`, { nodeId }));
 
-/** The agent of n1, at a server that answers without waiting. */
-function world({ takesDeltas = true } = {}) {
+/** Creates a watcher for node n1 whose server responds without blocking. */
+function createFixture({ takesDeltas = true } = {}) {
   const fixture = new Fixture();
   fixture.write([node("n1"), node("n2"), secret("s0", "s0"), secret("s1", "s1"), secret("s2", "s2")]);
   const sent: Assignments[] = [];
@@ -23,7 +23,7 @@ function world({ takesDeltas = true } = {}) {
   };
   const { signal } = new AbortController();
   const clock = new HandClock();
-  const work = new AssignedWork({ backend: { call } as unknown as Backend, clock, nodeId: "n1", signal });
+  const work = new AssignmentWatcher({ backend: { call } as unknown as Backend, clock, nodeId: "n1", signal });
   let index = 0;
   const read = async (): Promise<Assignments> => {
     const { value, meta } = await work.read(index, signal);
@@ -37,10 +37,10 @@ function summary({ tasks, secrets }: Assignments): readonly string[] {
   return [...tasks.map(({ id, desiredState }) => `${id} ${desiredState}`), ...secrets.map(({ id }) => id)].sort();
 }
 
-describe("an agent that follows its assignments", () => {
+describe("assignment deltas", () => {
   for (const takesDeltas of [true, false]) {
-    it(`knows what the store has after any changes, from a server ${takesDeltas ? "with" : "without"} deltas`, async () => {
-      const { fixture, sent, read } = world({ takesDeltas });
+    it(`matches the store after random changes, from a server ${takesDeltas ? "with" : "without"} deltas`, async () => {
+      const { fixture, sent, read } = createFixture({ takesDeltas });
       const next = numbers(7);
       for (let step = 0; step < 1_500; step++) {
         const number = next(6);
@@ -56,8 +56,8 @@ describe("an agent that follows its assignments", () => {
     });
   }
 
-  it("is sent neither its own reports nor a secret that it has", async () => {
-    const { fixture, sent, read } = world();
+  it("omits the node's own reports and secrets that it already has", async () => {
+    const { fixture, sent, read } = createFixture();
     const { index } = fixture.write([task("a", { nodeId: "n1", spec: using("s0") })]);
     await read();
     fixture.report({ taskId: "a", seen: index, status: { ...PLACED.status, state: "running" } });
@@ -66,8 +66,8 @@ describe("an agent that follows its assignments", () => {
     assert.deepEqual([sent[1]?.tasks, sent[1]?.secrets, sent[1]?.delta?.tasks.map(({ id }) => id)], [[], [], ["b"]]);
   });
 
-  it("gets a list when it has missed more than the server remembers", async () => {
-    const { fixture, read } = world();
+  it("sends the full list when the node has fallen behind the server's history", async () => {
+    const { fixture, read } = createFixture();
     fixture.write([task("a", { nodeId: "n1" })]);
     await read();
     fixture.write(many(MAX_ASSIGNMENT_HISTORY, "n1"));
@@ -75,8 +75,8 @@ describe("an agent that follows its assignments", () => {
     assert.deepEqual([tasks.length, delta], [MAX_ASSIGNMENT_HISTORY + 1, undefined]);
   });
 
-  it("pauses between questions only while thousands of tasks change, and hardly at all in a small cluster", async () => {
-    const { fixture, sent, clock, read } = world();
+  it("pauses between queries only while thousands of tasks are changing", async () => {
+    const { fixture, sent, clock, read } = createFixture();
     fixture.write([task("a", { nodeId: "n1" })]);
     await read();
     fixture.write([...many(2_000, "n2"), task("b", { nodeId: "n1" })]);

@@ -3,18 +3,18 @@ import { after, describe, it } from "node:test";
 import { Rpc } from "../../../../src/cluster/rpc/index.ts";
 import { issueIdentity } from "../../../../src/daemon/lifecycle/identity.ts";
 import { type AgentIdentity, AgentSecurity } from "../../../../src/daemon/roles/agent-security.ts";
-import { createAuthority, crossSign } from "../../../../src/lib/pki/index.ts";
+import { createCa, crossSign } from "../../../../src/lib/pki/index.ts";
 import { realPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import { idOf } from "../../cluster/rpc/helpers.ts";
+import { testNodeId } from "../../cluster/rpc/helpers.ts";
 import { createServerConfig } from "../../server/cluster.ts";
 
 const DAY_MS = 86_400_000;
 const now = Date.now();
-const authority = await createAuthority("swarm-ca", now - 300 * DAY_MS);
+const authority = await createCa("swarm-ca", now - 300 * DAY_MS);
 const about = { agentId: "a", role: "manager", clusterId: "c", datacenter: "dc1", now, lifeMs: 90 * DAY_MS } as const;
 
-describe("certificates of a swarm", () => {
+describe("swarm certificates", () => {
   const scope = new Scope();
   after(() => scope[Symbol.asyncDispose]());
   const platform = realPlatform(scope, { log: { level: "error", write: () => undefined } });
@@ -23,12 +23,12 @@ describe("certificates of a swarm", () => {
   async function start(identity: AgentIdentity, bind = "127.0.0.1:0"): Promise<Rpc> {
     count++;
     const { current: security } = await AgentSecurity.open(createServerConfig(1), platform.files, identity);
-    const place = { bind, advertise: bind, datacenter: "dc1" };
-    return scope.use(await Rpc.start({ platform, id: idOf(count), name: `s${count}`, ...place, security }));
+    const addresses = { bind, advertise: bind, datacenter: "dc1" };
+    return scope.use(await Rpc.start({ platform, id: testNodeId(count), name: `s${count}`, ...addresses, security }));
   }
 
-  it("are believed at either end while the authority is rotated, by agents that have not heard of it too", async () => {
-    const next = await createAuthority("swarm-ca 2", now);
+  it("connects in both directions during a CA rotation, including with agents unaware of it", async () => {
+    const next = await createCa("swarm-ca 2", now);
     const issued = await issueIdentity(next, about);
     const certificate = issued.certificate + (await crossSign(authority, next, now));
     const [before, renewed] = [
@@ -39,15 +39,15 @@ describe("certificates of a swarm", () => {
     assert.equal((await renewed.greet(before.address)).id, before.self.id);
   });
 
-  it("let no agent of another swarm in, nor out", async () => {
-    const other = await start(await issueIdentity(await createAuthority("swarm-ca", now), about));
+  it("rejects agents of another swarm in both directions", async () => {
+    const other = await start(await issueIdentity(await createCa("swarm-ca", now), about));
     const own = await start(await issueIdentity(authority, about));
-    const refusal = { code: "unavailable", message: /certificate signed by unknown authority/ };
-    await assert.rejects(own.greet(other.address), refusal);
-    await assert.rejects(other.greet(own.address), refusal);
+    const rejection = { code: "unavailable", message: /certificate signed by unknown authority/ };
+    await assert.rejects(own.greet(other.address), rejection);
+    await assert.rejects(other.greet(own.address), rejection);
   });
 
-  for (const [role, lifeDays, daysAfterEnd, isBelieved] of [
+  for (const [role, lifeDays, daysAfterEnd, isAccepted] of [
     ["manager", 90, 80, true],
     ["manager", 90, 100, false],
     ["manager", 2, 80, true],
@@ -56,11 +56,11 @@ describe("certificates of a swarm", () => {
     ["worker", 2, 3, false],
     ["worker", 150, 100, false],
   ] as const)
-    it(`${isBelieved ? "let" : "do not let"} a ${role} come back ${daysAfterEnd} days after a life of ${lifeDays}`, async () => {
+    it(`${isAccepted ? "accepts" : "rejects"} a ${role} whose ${lifeDays}-day certificate expired ${daysAfterEnd} days ago`, async () => {
       const old = await issueIdentity(authority, { ...about, role, lifeMs: lifeDays * DAY_MS, now: now - (lifeDays + daysAfterEnd) * DAY_MS });
       const [slept, awake] = [await start(old, role === "worker" ? "" : undefined), await start(await issueIdentity(authority, about))];
       const greeting = slept.greet(awake.address);
-      if (isBelieved) assert.equal((await greeting).id, awake.self.id);
+      if (isAccepted) assert.equal((await greeting).id, awake.self.id);
       else await assert.rejects(greeting, /certificate has expired/);
     });
 });

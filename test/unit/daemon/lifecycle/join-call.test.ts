@@ -4,17 +4,17 @@ import { once } from "node:events";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { describe, it } from "node:test";
-import { askToJoin, type JoinRequest } from "../../../../src/daemon/lifecycle/join-call.ts";
-import { createAuthority, digestOf, issue, type JoinToken } from "../../../../src/lib/pki/index.ts";
+import { type JoinRequest, requestJoin } from "../../../../src/daemon/lifecycle/join-call.ts";
+import { createCa, getCertificateDigest, issueCertificate, type JoinToken } from "../../../../src/lib/pki/index.ts";
 
 const REQUEST = { certificateRequest: "csr" } as JoinRequest;
 
 describe("a join request", () => {
   it("reaches only a listening manager whose CA matches the token", async (t) => {
     const now = Date.now();
-    const authority = await createAuthority("test", now);
+    const authority = await createCa("test", now);
     const subject = { organization: "cluster", unit: "manager", commonName: "m1" };
-    const { certificate, key } = await issue(authority, { subject, addresses: ["127.0.0.1"], now, lifeMs: 3_600_000 });
+    const { certificate, key } = await issueCertificate(authority, { subject, addresses: ["127.0.0.1"], now, lifeMs: 3_600_000 });
     let requests = 0;
     const server = createServer({ cert: certificate + authority.certificate, key }, (request, response) => {
       requests++;
@@ -23,14 +23,14 @@ describe("a join request", () => {
     t.after(() => server.close());
     await once(server.listen(0, "127.0.0.1"), "listening");
     const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-    const token: JoinToken = { digest: digestOf(new X509Certificate(authority.certificate).raw), secret: "s" };
+    const token: JoinToken = { digest: getCertificateDigest(new X509Certificate(authority.certificate).raw), secret: "s" };
 
-    assert.deepEqual(await askToJoin(address, token, REQUEST), { ...REQUEST, secret: "s" });
-    await assert.rejects(askToJoin(address, { ...token, digest: "other" }, REQUEST), /remote CA does not match fingerprint/);
+    assert.deepEqual(await requestJoin(address, token, REQUEST), { ...REQUEST, secret: "s" });
+    await assert.rejects(requestJoin(address, { ...token, digest: "other" }, REQUEST), /remote CA does not match fingerprint/);
     assert.equal(requests, 1);
 
     await once(server.close(), "close");
-    await assert.rejects(askToJoin(address, token, REQUEST), {
+    await assert.rejects(requestJoin(address, token, REQUEST), {
       message: `rpc error: code = Unavailable desc = connection error: desc = "transport: Error while dialing dial tcp ${address}: connect: connection refused"`,
     });
   });

@@ -9,7 +9,7 @@ import type { Backend, LogLine, NodeRow, TaskLogOptions, TaskLogs, TaskRow } fro
 import { LogExchange } from "../../../../src/orchestrator/log-exchange.ts";
 import { until } from "../../../support/until.ts";
 
-/** Time passes fifty times as fast. */
+/** A clock that runs 50 times faster than real time. */
 const clock: Clock = {
   ...realClock,
   now: () => (realClock.now() * 50) as MonotonicMs,
@@ -18,19 +18,19 @@ const clock: Clock = {
 const ALL: TaskLogOptions = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
 const line = (text: string): LogLine => ({ stream: "stdout", at: 1, text: Buffer.from(text) });
 
-/** Nodes and a leader as the methods show them. */
+/** A fake cluster that implements the RPC methods used for logs. */
 class Cluster {
   readonly tasks: TaskRow[] = [];
   readonly nodes: NodeRow[] = [];
   readonly #logs = new LogExchange(clock);
-  readonly #tellers: LogSender[] = [];
+  readonly #senders: LogSender[] = [];
   readonly end = new AbortController();
 
   readonly backend = {
-    call: async (method: string, request: never) => this.#answer(method, request),
+    call: async (method: string, request: never) => this.#handle(method, request),
   } as unknown as Backend;
 
-  /** `output` undefined: the node does not answer. */
+  /** Adds a node. If `output` is `undefined`, the node does not respond. */
   node(id: string, output: Readonly<Record<string, () => AsyncIterable<readonly LogLine[]>>> | undefined, state = "ready"): void {
     this.nodes.push({ id, agentName: `agent-${id}`, status: { state } } as unknown as NodeRow);
     if (output === undefined) return;
@@ -39,7 +39,7 @@ class Cluster {
 
   add(id: string, runner: Pick<Runner, "logs">): void {
     const logger = { debug: () => undefined } as never;
-    this.#tellers.push(new LogSender({ nodeId: id, backend: this.backend, runner, logger, clock, signal: this.end.signal }));
+    this.#senders.push(new LogSender({ nodeId: id, backend: this.backend, runner, logger, clock, signal: this.end.signal }));
   }
 
   task(id: string, nodeId: string): void {
@@ -50,14 +50,14 @@ class Cluster {
     return gatherLogs({ serviceId: "web" }, { wish: { ...ALL, ...wish }, signal }, { backend: this.backend, clock, random: new SystemRandom() });
   }
 
-  async #answer(method: string, request: { session: string; begin: boolean; waitMs: number; pieces: []; name: string; payload: Buffer }): Promise<unknown> {
+  async #handle(method: string, request: { session: string; begin: boolean; waitMs: number; pieces: []; name: string; payload: Buffer }): Promise<unknown> {
     switch (method) {
       case "Swarm.Tasks":
         return { value: this.tasks };
       case "Swarm.Nodes":
         return { value: this.nodes };
       case "Event.Fire":
-        for (const teller of this.#tellers) teller.receive(request);
+        for (const sender of this.#senders) sender.receive(request);
         return undefined;
       case "Swarm.TellLogs":
         return { isWanted: await this.#logs.push(request.session, request.pieces) };
@@ -69,17 +69,17 @@ class Cluster {
   }
 }
 
-async function* said(...texts: readonly string[]): AsyncGenerator<readonly LogLine[]> {
+async function* emitLines(...texts: readonly string[]): AsyncGenerator<readonly LogLine[]> {
   for (const text of texts) yield [line(text)];
 }
 
-/** A task that writes nothing. */
+/** Simulates a task that produces no output. */
 async function* silence(signal: AbortSignal, ended: () => void): AsyncGenerator<readonly LogLine[]> {
   await new Promise<void>((resolve) => signal.addEventListener("abort", () => resolve(), { once: true }));
   ended();
 }
 
-async function textsOf(logs: AsyncIterable<TaskLogs>): Promise<readonly string[]> {
+async function collectTexts(logs: AsyncIterable<TaskLogs>): Promise<readonly string[]> {
   const texts: string[] = [];
   for await (const part of logs) {
     if (part.kind === "missing") texts.push(`missing ${part.nodes.map(({ name }) => name).join()}`);
@@ -89,10 +89,10 @@ async function textsOf(logs: AsyncIterable<TaskLogs>): Promise<readonly string[]
   return texts;
 }
 
-describe("the output of a service's tasks", { timeout: 60_000 }, () => {
-  it("comes from all nodes; those that do not answer are named, and it ends", async () => {
+describe("service logs", { timeout: 60_000 }, () => {
+  it("collects logs from all nodes, reports unresponsive ones and ends", async () => {
     const cluster = new Cluster();
-    cluster.node("a", { one: () => said("1", "2"), two: () => said("x".repeat(200_000)) });
+    cluster.node("a", { one: () => emitLines("1", "2"), two: () => emitLines("x".repeat(200_000)) });
     cluster.node("b", {
       three: async function* () {
         yield [line("3")];
@@ -110,7 +110,7 @@ describe("the output of a service's tasks", { timeout: 60_000 }, () => {
       ["six", "dead"],
     ] as const)
       cluster.task(task, node);
-    const texts = await textsOf(cluster.gather());
+    const texts = await collectTexts(cluster.gather());
     assert.deepEqual(
       texts.filter((text) => text.startsWith("one")),
       ["one 1", "one 2"],
@@ -126,10 +126,10 @@ describe("the output of a service's tasks", { timeout: 60_000 }, () => {
 
   it("ignores the tasks of a node that is no longer in the cluster", async () => {
     const cluster = new Cluster();
-    cluster.node("present", { one: () => said("1") });
+    cluster.node("present", { one: () => emitLines("1") });
     cluster.task("one", "present");
     cluster.task("two", "removed");
-    assert.deepEqual(await textsOf(cluster.gather()), ["one 1"]);
+    assert.deepEqual(await collectTexts(cluster.gather()), ["one 1"]);
   });
 
   it("reports an unavailable node to a follower without waiting for the end", async () => {
@@ -143,11 +143,11 @@ describe("the output of a service's tasks", { timeout: 60_000 }, () => {
     }
   });
 
-  it("of a service that has no tasks is nothing", async () => {
-    assert.deepEqual(await textsOf(new Cluster().gather()), []);
+  it("returns nothing for a service without tasks", async () => {
+    assert.deepEqual(await collectTexts(new Cluster().gather()), []);
   });
 
-  it("is followed, also that of later tasks, until nobody reads any more", async () => {
+  it("follows existing and new tasks until the reader stops", async () => {
     const cluster = new Cluster();
     const output: Record<string, () => AsyncIterable<readonly LogLine[]>> = {};
     let stopped = 0;
@@ -176,10 +176,10 @@ describe("the output of a service's tasks", { timeout: 60_000 }, () => {
       }
       if (seen.has("two")) reader.abort();
     }
-    await until("the node tells no more", () => stopped === 2);
+    await until("the node has stopped sending", () => stopped === 2);
   });
 
-  it("is not held for a reader that has gone while a task is silent", async () => {
+  it("stops streaming an idle task after the reader has gone", async () => {
     const cluster = new Cluster();
     let [begun, stopped] = [false, false];
     cluster.node("a", {});
@@ -192,11 +192,11 @@ describe("the output of a service's tasks", { timeout: 60_000 }, () => {
     };
     cluster.add("a", runner);
     const reader = new AbortController();
-    const reading = textsOf(cluster.gather({ follow: true }, reader.signal));
-    await until("the node is asked", () => begun);
+    const reading = collectTexts(cluster.gather({ follow: true }, reader.signal));
+    await until("the node has received the request", () => begun);
     reader.abort();
     assert.deepEqual(await reading, []);
-    await until("the node tells no more", () => stopped);
+    await until("the node has stopped sending", () => stopped);
   });
 });
 

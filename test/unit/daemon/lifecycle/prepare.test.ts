@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { MembershipFile } from "../../../../src/daemon/lifecycle/membership.ts";
 import { prepareCluster } from "../../../../src/daemon/lifecycle/prepare.ts";
-import { digestOf, parseJoinToken } from "../../../../src/lib/pki/index.ts";
+import { getCertificateDigest, parseJoinToken } from "../../../../src/lib/pki/index.ts";
 import { realClock } from "../../../../src/lib/platform/clock.ts";
 import { RealFiles } from "../../../../src/lib/platform/files.ts";
 import { SystemRandom } from "../../../../src/lib/platform/random.ts";
@@ -16,7 +16,7 @@ describe("prepareCluster", () => {
   const dataDir = join(folder, "data");
   const files = new RealFiles();
 
-  it("leaves a data directory that begins a cluster of which the join tokens are, once", async () => {
+  it("writes a bootstrap membership that matches the join tokens, and rejects a second run", async () => {
     const platform = { clock: realClock, random: new SystemRandom(), files };
     const asked = {
       config: { ...createServerConfig(1), dataDir },
@@ -30,7 +30,7 @@ describe("prepareCluster", () => {
 
     const membership = await new MembershipFile(files, dataDir).read();
     const { authority, joinSecrets } = membership?.founding ?? {};
-    const digest = digestOf(authority?.certificate ?? "");
+    const digest = getCertificateDigest(authority?.certificate ?? "");
     assert.deepEqual(parseJoinToken(joinTokens.worker), { digest, secret: joinSecrets?.worker });
     assert.deepEqual(parseJoinToken(joinTokens.manager), { digest, secret: joinSecrets?.manager });
     assert.equal(address, "10.0.0.1:0");

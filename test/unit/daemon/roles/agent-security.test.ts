@@ -11,11 +11,11 @@ import { createServerConfig } from "../../server/cluster.ts";
 
 const folder = scratchFolder("agent-security");
 after(() => removeFolder(folder));
-const at = (name: string, content: string): string => {
+const writeTempFile = (name: string, content: string): string => {
   writeFileSync(join(folder, name), content);
   return join(folder, name);
 };
-const [certFile, keyFile, caFile] = [at("cert.pem", SERVER_CERT), at("key.pem", SERVER_KEY), at("ca.pem", AUTHORITY)];
+const [certFile, keyFile, caFile] = [writeTempFile("cert.pem", SERVER_CERT), writeTempFile("key.pem", SERVER_KEY), writeTempFile("ca.pem", AUTHORITY)];
 
 function open(tls: Partial<RuntimeConfig["tls"]>, server = true): Promise<AgentSecurity> {
   const config = createServerConfig(1);
@@ -23,17 +23,17 @@ function open(tls: Partial<RuntimeConfig["tls"]>, server = true): Promise<AgentS
 }
 
 describe("AgentSecurity", () => {
-  // Consul 1.8.7, asked with these settings.
-  const faults: readonly (readonly [tls: Partial<RuntimeConfig["tls"]>, message: string])[] = [
+  // These messages were recorded from Consul 1.8.7 with the same settings.
+  const invalidConfigs: readonly (readonly [tls: Partial<RuntimeConfig["tls"]>, message: string])[] = [
     [{ verifyIncoming: true }, "VerifyIncoming set but no CA certificates were provided"],
     [{ verifyIncoming: true, caFile }, "VerifyIncoming requires either a Cert and Key pair in the configuration file, or auto_encrypt/auto_config be enabled"],
     [{ verifyOutgoing: true }, "VerifyOutgoing set, and no CA certificate provided!"],
     [{ autoEncrypt: true, caFile }, "auto_encrypt.tls can only be used on a client."],
-    [{ caFile, certFile, keyFile: at("other.pem", CLIENT_KEY) }, "Failed to load cert/key pair: tls: private key does not match public key"],
+    [{ caFile, certFile, keyFile: writeTempFile("other.pem", CLIENT_KEY) }, "Failed to load cert/key pair: tls: private key does not match public key"],
   ];
-  for (const [tls, message] of faults) it(`says ${message}`, async () => assert.rejects(open(tls), { code: "config", message }));
+  for (const [tls, message] of invalidConfigs) it(`rejects with: ${message}`, async () => assert.rejects(open(tls), { code: "config", message }));
 
-  it("keeps plain text where nothing is asked for, and its connections where a reload changes nothing", async () => {
+  it("uses plaintext without TLS settings and keeps its context when a reload changes nothing", async () => {
     const plain = await open({});
     assert.equal(plain.current.context, undefined);
     const security = await open({ caFile, certFile, keyFile, verifyIncoming: true, verifyOutgoing: true });

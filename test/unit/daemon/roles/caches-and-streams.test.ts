@@ -9,7 +9,7 @@ const ROOT = "00000000-0000-4000-8000-0000000000aa";
 const READ_ALL = 'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }';
 const CACHED_PATHS = ["catalog/services", "catalog/service/web", "health/service/web", "query/q/execute"];
 
-/** A server with ACLs, one service instance, and a token that may read it. */
+/** Starts a server with ACLs, one service instance and a token that may read it. */
 async function startServer({ tokenTtlMs = 3_600_000, dnsUsesCache = false } = {}) {
   const base = createServerConfig(1);
   const access = { ...base.access, enabled: true, defaultPolicy: "deny", tokenTtlMs, tokens: { ...base.access.tokens, master: ROOT, agent: ROOT } } as const;

@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { certificateSigner, type SignerOptions } from "../../../../src/daemon/roles/certificate-signer.ts";
-import type { Introductions } from "../../../../src/daemon/roles/introductions.ts";
-import { createAuthority, createRequest } from "../../../../src/lib/pki/index.ts";
+import type { AutoConfigServer } from "../../../../src/daemon/roles/auto-config-server.ts";
+import { createCertificateSigner, type SignerOptions } from "../../../../src/daemon/roles/certificate-signer.ts";
+import { createCa, createCsr } from "../../../../src/lib/pki/index.ts";
 import type { TlsPeer } from "../../../../src/lib/platform/index.ts";
 import type { SwarmView } from "../../../../src/server/state/index.ts";
 
 const NOW = Date.now();
 const peer = (name: string, fault?: string): TlsPeer => ({ name, fault, isFor: () => false }) as unknown as TlsPeer;
-const STRANGER = peer("", "no certificate");
+const UNAUTHENTICATED_PEER = peer("", "no certificate");
 
-/** A server of a cluster whose other server is the agent `s2`. */
-async function signer({ givesToClients = false, introduces = true }) {
-  const cluster = { id: "c1", spec: { CAConfig: {} }, authority: await createAuthority("test", NOW) };
+/** Creates the signer of a server whose cluster has one other server, the agent `s2`. */
+async function createSigner({ givesToClients = false, introduces = true }) {
+  const cluster = { id: "c1", spec: { CAConfig: {} }, authority: await createCa("test", NOW) };
   const nodes = new Map([["n2", { agentId: "s2", agentName: "server-2", spec: { Role: "manager" } }]]);
-  const introductions = { settingsFor: async ({ node }: { readonly node: string }) => ({ node_name: node }) } as unknown as Introductions;
+  const introductions = { getSettings: async ({ node }: { readonly node: string }) => ({ node_name: node }) } as unknown as AutoConfigServer;
   const options: SignerOptions = {
     view: () => ({ cluster, nodes }) as unknown as SwarmView,
     clock: { wall: () => NOW as never },
@@ -24,36 +24,38 @@ async function signer({ givesToClients = false, introduces = true }) {
     introductions: introduces ? introductions : undefined,
     authorities: () => [],
   };
-  return certificateSigner(options);
+  return createCertificateSigner(options);
 }
 
-describe("a server that signs certificates", () => {
+describe("certificate signer", () => {
   const introduction = { node: "web-1", token: "jwt" };
 
-  it("gives an agent with a signed token a certificate and its settings, and later another one for the first", async () => {
-    const sign = await signer({});
-    const { request } = await createRequest();
-    const { certificate, settings } = await sign({ request, agentId: "a1", introduction }, STRANGER);
+  it("issues a certificate and settings for an intro token, and renews only that agent's certificate", async () => {
+    const sign = await createSigner({});
+    const { request } = await createCsr();
+    const { certificate, settings } = await sign({ request, agentId: "a1", introduction }, UNAUTHENTICATED_PEER);
     assert.match(certificate, /^-----BEGIN CERTIFICATE-----/);
     assert.deepEqual(settings, { node_name: "web-1" });
 
     await sign({ request, agentId: "a1" }, peer("a1"));
-    await assert.rejects(sign({ request, agentId: "a1" }, STRANGER), { code: "permission-denied" });
+    await assert.rejects(sign({ request, agentId: "a1" }, UNAUTHENTICATED_PEER), { code: "permission-denied" });
     await assert.rejects(sign({ request, agentId: "a2" }, peer("a1")), { code: "permission-denied" });
   });
 
-  it("gives no settings in plain text, nor where the configuration has none to give", async () => {
-    const { request } = await createRequest();
-    await assert.rejects((await signer({}))({ request, agentId: "a1", introduction }, undefined), { message: /by TLS alone$/ });
-    await assert.rejects((await signer({ introduces: false }))({ request, agentId: "a1", introduction }, STRANGER), { message: /Auto Config is disabled$/ });
+  it("rejects auto_config requests over plaintext or when auto_config is disabled", async () => {
+    const { request } = await createCsr();
+    await assert.rejects((await createSigner({}))({ request, agentId: "a1", introduction }, undefined), { message: /by TLS alone$/ });
+    await assert.rejects((await createSigner({ introduces: false }))({ request, agentId: "a1", introduction }, UNAUTHENTICATED_PEER), {
+      message: /Auto Config is disabled$/,
+    });
   });
 
-  it("gives nobody a certificate with the id of a server", async () => {
-    const sign = await signer({ givesToClients: true });
-    const { request } = await createRequest();
-    await sign({ request, agentId: "a1" }, STRANGER);
+  it("rejects a request that claims a server's agent ID", async () => {
+    const sign = await createSigner({ givesToClients: true });
+    const { request } = await createCsr();
+    await sign({ request, agentId: "a1" }, UNAUTHENTICATED_PEER);
     for (const more of [{}, { introduction }])
-      await assert.rejects(sign({ request, agentId: "s2", ...more }, STRANGER), {
+      await assert.rejects(sign({ request, agentId: "s2", ...more }, UNAUTHENTICATED_PEER), {
         code: "permission-denied",
         message: "Agent ID s2 belongs to server server-2",
       });

@@ -12,8 +12,8 @@ const servers = (...names: readonly string[]): Configuration => ({
   servers: names.map((name) => ({ id: asNodeId(name), name, address: `${name}:8300`, suffrage: "voter" })),
 });
 
-/** The server `b` of two, which leaves with a token that may not remove servers. */
-function leaving() {
+/** Starts a graceful leave of server `b` (one of two), whose token may not remove Raft peers. */
+function startLeave() {
   let configuration = servers("a", "b");
   const clock = new HandClock();
   const warnings: string[] = [];
@@ -39,9 +39,9 @@ function leaving() {
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-describe("a server that leaves and may not take itself out of raft's configuration", () => {
-  it("stays until the leader has done it, so that it is missed in no vote", async () => {
-    const { warnings, left, put, gone } = leaving();
+describe("leaving without permission to remove a Raft peer", () => {
+  it("waits until the leader has removed the server", async () => {
+    const { warnings, left, put, gone } = startLeave();
     await settled();
     put(servers("a", "b", "c"));
     await settled();
@@ -51,11 +51,11 @@ describe("a server that leaves and may not take itself out of raft's configurati
     assert.deepEqual(warnings, []);
   });
 
-  it("goes after a while where nobody does, and says so", async () => {
-    const { clock, warnings, left } = leaving();
+  it("times out with a warning if the leader does not remove the server", async () => {
+    const { clock, warnings, left } = startLeave();
     await settled();
     clock.turn(5_000);
     await left;
-    assert.deepEqual(warnings, ["Not taken out of raft's configuration while leaving"]);
+    assert.deepEqual(warnings, ["Failed to leave the Raft configuration while leaving"]);
   });
 });

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import type { RuntimeConfig } from "../../../../src/daemon/config/index.ts";
-import { planRecovery, type RunningNode, recover, startNode } from "../../../../src/daemon/roles/index.ts";
+import { planRecovery, type RunningNode, recoverCluster, startNode } from "../../../../src/daemon/roles/index.ts";
 import { realPlatform, type Signals, type StopSignal } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { until } from "../../../support/until.ts";
@@ -12,17 +12,17 @@ import { createServerConfig, READ, TestCluster, WRITE } from "../../server/clust
 
 const HTTP = { ...createServerConfig(1).http, listen: ["127.0.0.1:0"] };
 
-/** A node on disk or in memory with real everything but signals, which the test gives. */
+/** Starts a node on the real platform, with signals supplied by the test. */
 async function start(scope: Scope, config: RuntimeConfig, signals?: Signals): Promise<RunningNode> {
   const { signals: _own, ...platform } = realPlatform(scope, { log: { level: "error", write: (text) => process.stderr.write(text) } });
   return scope.use(await startNode({ config, platform: signals === undefined ? platform : { ...platform, signals } }));
 }
 
-async function leads(node: RunningNode): Promise<void> {
-  await until("it leads", () => node.raft.status().role === "leader" && node.raft.holdsLease(), 60_000, 5);
+async function waitForLeadership(node: RunningNode): Promise<void> {
+  await until("the node is the leader", () => node.raft.status().role === "leader" && node.raft.holdsLease(), 60_000, 5);
 }
 
-async function inFolder(run: (folder: string) => Promise<void>): Promise<void> {
+async function withTempDir(run: (folder: string) => Promise<void>): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), "kvorum-node-"));
   try {
     await run(folder);
@@ -32,7 +32,7 @@ async function inFolder(run: (folder: string) => Promise<void>): Promise<void> {
 }
 
 describe("startNode", () => {
-  it("answers HTTP as a dev agent, a write as soon as it runs", async () => {
+  it("accepts an HTTP write immediately after starting in dev mode", async () => {
     await using scope = new Scope();
     const node = await start(scope, createServerConfig(1, { devMode: true, http: HTTP }));
     const url = `http://${node.httpAddresses[0]}/v1/kv/greeting`;
@@ -45,14 +45,14 @@ describe("startNode", () => {
     assert.equal(self.Config.NodeName, "s1");
   });
 
-  it("keeps who it is and what it was told over a restart", () =>
-    inFolder(async (folder) => {
+  it("preserves its ID and data across a restart", () =>
+    withTempDir(async (folder) => {
       const config = createServerConfig(1, { nodeId: "", dataDir: folder, bootstrap: true });
       const ids: string[] = [];
       for (const round of [1, 2]) {
         await using scope = new Scope();
         const node = await start(scope, config);
-        await leads(node);
+        await waitForLeadership(node);
         ids.push(node.id);
         const { value } = await node.backend.call("KV.Get", { key: "k" as never, options: READ });
         assert.equal(value?.value, round === 1 ? undefined : "1");
@@ -61,15 +61,15 @@ describe("startNode", () => {
       assert.equal(ids[0], ids[1]);
     }));
 
-  it("refuses a data directory that another process has, and leaves nothing running", () =>
-    inFolder(async (folder) => {
+  it("rejects a data directory that is already in use", () =>
+    withTempDir(async (folder) => {
       await using scope = new Scope();
       await start(scope, createServerConfig(1, { dataDir: folder, bootstrap: true }));
 
       await assert.rejects(start(scope, createServerConfig(2, { nodeId: "", dataDir: folder, rpcBind: "127.0.0.1:0" })), { code: "disk" });
     }));
 
-  it("stops on SIGTERM without leaving, and leaves first where it is told to", async () => {
+  it("stops on SIGTERM and leaves first only if leave_on_terminate is set", async () => {
     for (const leaveOnTerminate of [false, true]) {
       await using cluster = await TestCluster.start(2);
       await using scope = new Scope();
@@ -87,19 +87,22 @@ describe("startNode", () => {
       send("SIGTERM");
 
       assert.equal(await node.stopped, "terminate");
-      await until("the others agree", () => cluster.leader.raft.status().configuration.servers.length === (leaveOnTerminate ? 2 : 3));
+      await until(
+        "the Raft configuration has the expected size",
+        () => cluster.leader.raft.status().configuration.servers.length === (leaveOnTerminate ? 2 : 3),
+      );
     }
   });
 
-  it("brings a server back whose cluster lost its quorum, by command, after saying what is lost", () =>
-    inFolder(async (folder) => {
+  it("plans and performs a single-server recovery after quorum loss", () =>
+    withTempDir(async (folder) => {
       await using cluster = await TestCluster.start(2);
       const config = createServerConfig(3, { dataDir: folder });
       const node = await cluster.add(3, config);
       await cluster.leader.backend.call("Operator.RaftAddPeer", { address: node.rpcAddress, options: WRITE });
       await cluster.waitForVoters(3);
       await cluster.leader.backend.call("KV.Apply", { write: { verb: "set", key: "k" as never, value: Buffer.from("1"), flags: 0n }, options: WRITE });
-      await until("it has it", () => node.state.kv.get("k" as never).value !== undefined);
+      await until("the write is replicated", () => node.state.kv.get("k" as never).value !== undefined);
       await cluster.stop(node);
       await using scope = new Scope();
       const platform = realPlatform(scope, { log: { level: "error", write: () => undefined } });
@@ -111,19 +114,19 @@ describe("startNode", () => {
         [node.id],
       );
       assert.equal(plan.losses.length, 4);
-      await recover({ platform, folder, address: "127.0.0.1:8300" });
+      await recoverCluster({ platform, folder, address: "127.0.0.1:8300" });
 
       const alone = await start(scope, config);
-      await leads(alone);
+      await waitForLeadership(alone);
       assert.equal((await alone.backend.call("KV.Get", { key: "k" as never, options: READ })).value?.value, "1");
     }));
 
-  it("takes a peers.json in at the start, and deletes it", () =>
-    inFolder(async (folder) => {
+  it("applies peers.json at startup and deletes it", () =>
+    withTempDir(async (folder) => {
       const config = createServerConfig(1, { dataDir: folder, bootstrap: true });
       {
         await using scope = new Scope();
-        await leads(await start(scope, config));
+        await waitForLeadership(await start(scope, config));
       }
       const other = "00000000-0000-4000-8000-000000000009";
       const peers = [
@@ -135,7 +138,7 @@ describe("startNode", () => {
 
       const node = await start(scope, config);
 
-      await leads(node);
+      await waitForLeadership(node);
       assert.deepEqual(
         node.raft.status().configuration.servers.map((server) => [server.id, server.suffrage]),
         [
@@ -150,8 +153,8 @@ describe("startNode", () => {
     }));
 });
 
-describe("Servers whose addresses all changed", () => {
-  it("find each other again by what they announce, and are noted at their new addresses", async () => {
+describe("servers whose addresses have all changed", () => {
+  it("reconnect through announced addresses and update the Raft configuration", async () => {
     const folders = await Promise.all([1, 2, 3].map(() => mkdtemp(join(tmpdir(), "kvorum-move-"))));
     try {
       const configs = [1, 2, 3].map((number, at) => createServerConfig(number, { dataDir: folders[at] ?? "", bootstrap: number === 1 }));
@@ -160,7 +163,7 @@ describe("Servers whose addresses all changed", () => {
         for (const [at, config] of configs.entries()) await cluster.add(at + 1, config);
         const [first, second, third] = cluster.nodes;
         assert.ok(first !== undefined && second !== undefined && third !== undefined);
-        await leads(first);
+        await waitForLeadership(first);
         for (const node of [second, third]) await first.backend.call("Operator.RaftAddPeer", { address: node.rpcAddress, options: WRITE });
         await cluster.waitForVoters(3);
         await first.backend.call("KV.Apply", { write: { verb: "set", key: "k" as never, value: Buffer.from("1"), flags: 0n }, options: WRITE });
@@ -171,10 +174,10 @@ describe("Servers whose addresses all changed", () => {
       for (const number of [2, 3])
         await moved.add(number, { ...configs[number - 1], rpcBind: `127.0.0.${number + 1}:0`, rpcAdvertise: `127.0.0.${number + 1}:0`, join: join_ });
 
-      await until("one leads", () => moved.nodes.some((node) => node.raft.status().role === "leader"));
+      await until("a leader is elected", () => moved.nodes.some((node) => node.raft.status().role === "leader"));
       assert.equal((await seed.backend.call("KV.Get", { key: "k" as never, options: READ })).value?.value, "1");
       const wanted = moved.nodes.map((node) => node.rpcAddress).sort();
-      await until("all are noted where they are", () => {
+      await until("the Raft configuration has the new addresses", () => {
         const noted = seed.raft
           .status()
           .configuration.servers.map((server) => server.address)

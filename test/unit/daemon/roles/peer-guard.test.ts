@@ -15,14 +15,14 @@ const REMOVED_AT = 1_800_000_000_000;
 const HANDLED = { value: "handled" };
 
 interface Setup {
-  /** `undefined`: the server has no state yet. */
+  /** `undefined` if the server has no state yet. */
   readonly restricted: boolean | undefined;
   readonly restrictedOnLeader?: boolean | KvorumError;
   readonly acls?: boolean;
   readonly certificates?: boolean;
 }
 
-function guardOf({ restricted, acls = false, certificates = true }: Setup): PeerGuard {
+function createGuard({ restricted, acls = false, certificates = true }: Setup): PeerGuard {
   const cluster = restricted === undefined ? undefined : { restricted, removedAgents: { removed: REMOVED_AT } };
   const nodes = new Map([["n", { agentId: "owner" }]]);
   const tasks = new Map([
@@ -39,11 +39,11 @@ function guardOf({ restricted, acls = false, certificates = true }: Setup): Peer
 }
 
 /** Every peer claims to be the owner of node `n`; only its certificate differs. */
-function peerOf(name: string, { purpose = "client", issuedAt = REMOVED_AT - 1_000 } = {}): RpcPeer {
+function createPeer(name: string, { purpose = "client", issuedAt = REMOVED_AT - 1_000 } = {}): RpcPeer {
   return { hello: { purpose, id: "owner" }, certificate: { name, validFrom: issuedAt - BACKDATED_MS } } as RpcPeer;
 }
 
-function backendOf(setup: Setup, peer: RpcPeer): Backend {
+function createRestrictedBackend(setup: Setup, peer: RpcPeer): Backend {
   const { restrictedOnLeader = setup.restricted } = setup;
   const call = async (method: MethodName, { sample }: { readonly sample?: boolean }): Promise<unknown> => {
     if (method !== "Swarm.Restricted" || sample === true) return HANDLED;
@@ -51,7 +51,7 @@ function backendOf(setup: Setup, peer: RpcPeer): Backend {
     return { value: restrictedOnLeader };
   };
   const stream = async (): Promise<unknown> => HANDLED;
-  return guardOf(setup).restrict({ call, saveSnapshot: stream, restoreSnapshot: stream } as Backend, peer);
+  return createGuard(setup).restrict({ call, saveSnapshot: stream, restoreSnapshot: stream } as Backend, peer);
 }
 
 async function isHandled(run: () => unknown): Promise<boolean> {
@@ -83,7 +83,7 @@ describe("every RPC method and stream", () => {
   ];
   for (const [who, setup, name, allowed] of matrix)
     it(`is limited to the classes [${allowed.join(", ")}] for ${who}`, async () => {
-      const backend = backendOf(setup, peerOf(name));
+      const backend = createRestrictedBackend(setup, createPeer(name));
       for (const method of Object.keys(METHODS) as MethodName[])
         assert.equal(await isHandled(() => call(backend, method)), allowed.includes(classOfMethod(method)), method);
       assert.equal(await isHandled(() => backend.saveSnapshot({ options: READ })), allowed.includes("admin"));
@@ -105,19 +105,19 @@ describe("a worker of a restricted swarm", () => {
     ["request the logs of tasks", false, "Event.Fire", { name: "kvorum:logs" }],
   ] as const)
     it(`${expected ? "can" : "cannot"} ${what}`, async () => {
-      assert.equal(await isHandled(() => call(backendOf({ restricted: true }, peerOf("owner")), method, changes)), expected);
+      assert.equal(await isHandled(() => call(createRestrictedBackend({ restricted: true }, createPeer("owner")), method, changes)), expected);
     });
 });
 
 describe("a removed node", () => {
   it("receives empty assignments, so that it stops its tasks", async () => {
-    const response = await call(backendOf({ restricted: true }, peerOf("removed")), "Swarm.Assignments");
+    const response = await call(createRestrictedBackend({ restricted: true }, createPeer("removed")), "Swarm.Assignments");
     assert.deepEqual((response as { readonly value: unknown }).value, NO_ASSIGNMENTS);
   });
 
   it("cannot connect as a server, unless its certificate was issued after the removal", () => {
-    const guard = guardOf({ restricted: false });
-    assert.match(guard.reject(peerOf("removed", { purpose: "cluster" })) ?? "", /was removed/);
-    assert.equal(guard.reject(peerOf("removed", { purpose: "cluster", issuedAt: REMOVED_AT + 1_000 })), undefined);
+    const guard = createGuard({ restricted: false });
+    assert.match(guard.reject(createPeer("removed", { purpose: "cluster" })) ?? "", /was removed/);
+    assert.equal(guard.reject(createPeer("removed", { purpose: "cluster", issuedAt: REMOVED_AT + 1_000 })), undefined);
   });
 });

@@ -7,13 +7,13 @@ import { realPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { until } from "../../../support/until.ts";
-import { backendOf, idOf, READ, startRpc, WRITE } from "../../cluster/rpc/helpers.ts";
+import { createFakeBackend, READ, startRpc, testNodeId, WRITE } from "../../cluster/rpc/helpers.ts";
 
-/** Always the least: lists keep the order in which they are given, turned round. */
+/** Always returns 0, so servers end up in reverse order of insertion. */
 const random = { int: () => 0, bytes: (count: number) => new Uint8Array(count) };
 
 describe("ServerList", () => {
-  it("keeps known servers in their places, takes new ones in, and asks last who failed", () => {
+  it("keeps the order of known servers, inserts new ones and moves failed ones to the end", () => {
     const list = new ServerList(random);
     const [a, b, c] = ["a", "b", "c"].map((name) => ({ name, address: `${name}:1` }));
     assert.ok(a !== undefined && b !== undefined && c !== undefined);
@@ -42,24 +42,24 @@ describe("RemoteBackend", () => {
     servers = [await startRpc(scope, 1), await startRpc(scope, 2)];
     list = new ServerList(random);
     const platform = { ...realPlatform(scope, { log: { level: "error", write: () => undefined } }), random };
-    const rpc = scope.use(await Rpc.start({ platform, id: idOf(9), name: "c", datacenter: "dc1", bind: "", advertise: "" }));
+    const rpc = scope.use(await Rpc.start({ platform, id: testNodeId(9), name: "c", datacenter: "dc1", bind: "", advertise: "" }));
     const nobody = (): KvorumError => new KvorumError("internal", "No known Consul servers");
-    remote = new RemoteBackend({ rpc, servers: list, platform, datacenter: "dc1", holdMs: 1_000, defaultWaitMs: 5_000, nobody });
+    remote = new RemoteBackend({ rpc, servers: list, platform, datacenter: "dc1", holdMs: 1_000, defaultWaitMs: 5_000, noServersError: nobody });
   });
   afterEach(() => scope[Symbol.asyncDispose]());
 
-  /** The second of the two stands first in the list. */
-  const know = (): void => list.update(servers.map(({ address }, at) => ({ name: `s${at + 1}`, address })));
+  /** Adds both servers to the list, with the second one first. */
+  const addServers = (): void => list.update(servers.map(({ address }, at) => ({ name: `s${at + 1}`, address })));
   const destroy = (): Promise<void> => remote.call("Session.Destroy", { id: "x", options: WRITE });
 
-  it("says in its own words that there is nobody to ask", async () => {
+  it("rejects with the configured error when no server is known", async () => {
     await assert.rejects(destroy(), { message: "No known Consul servers" });
   });
 
-  it("asks the next server when one cannot be reached, writes too, and that one first from then on", async () => {
+  it("fails over to the next server, even for writes, and keeps using it", async () => {
     const asked: number[] = [];
-    servers[0]?.serve(backendOf({ "Session.Destroy": async () => void asked.push(1) }));
-    know();
+    servers[0]?.serve(createFakeBackend({ "Session.Destroy": async () => void asked.push(1) }));
+    addServers();
     await servers[1]?.[Symbol.asyncDispose]();
     await destroy();
     await destroy();
@@ -67,29 +67,31 @@ describe("RemoteBackend", () => {
     assert.equal(list.first?.name, "s1");
   });
 
-  it("asks again what only looks when the connection breaks, and never what may have been done", async () => {
+  it("retries reads but not writes after a lost connection", async () => {
     const break_ = (): Promise<never> => new Promise(() => void servers[1]?.[Symbol.asyncDispose]());
-    servers[1]?.serve(backendOf({ "Status.Leader": break_, "Session.Destroy": break_ }));
-    servers[0]?.serve(backendOf({ "Status.Leader": async () => "here", "Session.Destroy": () => Promise.reject(new KvorumError("internal", "asked twice")) }));
-    know();
+    servers[1]?.serve(createFakeBackend({ "Status.Leader": break_, "Session.Destroy": break_ }));
+    servers[0]?.serve(
+      createFakeBackend({ "Status.Leader": async () => "here", "Session.Destroy": () => Promise.reject(new KvorumError("internal", "asked twice")) }),
+    );
+    addServers();
     assert.equal(await remote.call("Status.Leader", { datacenter: "" }), "here");
     servers[1] = await startRpc(scope, 3);
-    servers[1].serve(backendOf({ "Session.Destroy": break_ }));
+    servers[1].serve(createFakeBackend({ "Session.Destroy": break_ }));
     list.update([{ name: "s3", address: servers[1].address }]);
     await assert.rejects(destroy(), { code: "leadership-lost", message: "rpc error making call: EOF" });
   });
 
-  it("gives up within the hold time when nobody can be reached", async () => {
-    know();
+  it("gives up after the hold time when no server is reachable", async () => {
+    addServers();
     for (const server of servers) await server[Symbol.asyncDispose]();
     await assert.rejects(destroy(), { code: "unavailable", message: /^rpc error getting client: / });
   });
 
-  it("ends a waiting read at the server when its client goes", async () => {
+  it("cancels a blocking query on the server when the client cancels", async () => {
     let held = false;
     let ended = false;
     servers[1]?.serve(
-      backendOf({
+      createFakeBackend({
         "Session.List": (_request, onCancel) =>
           new Promise((_resolve, reject) => {
             onCancel?.(() => {
@@ -100,16 +102,16 @@ describe("RemoteBackend", () => {
           }),
       }),
     );
-    know();
+    addServers();
     let cancel = (): void => undefined;
     const waiting = remote.call("Session.List", { options: { ...READ, minIndex: 5, maxWaitMs: 60_000 } }, (run) => {
       cancel = run;
     });
     const gone = assert.rejects(waiting);
-    await until("the server holds it", () => held);
+    await until("the query is blocking on the server", () => held);
     cancel();
     await gone;
-    await until("the server has let it go", () => ended);
-    assert.equal(list.first?.name, "s2", "the server has done nothing wrong");
+    await until("the server has cancelled the query", () => ended);
+    assert.equal(list.first?.name, "s2", "the server is not marked as failed");
   });
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { FrameReader, encodeDockerFrame, stripFrameHeaders } from "../../../../src/lib/docker-client/index.ts";
+import { encodeDockerFrame, FrameReader, stripFrameHeaders } from "../../../../src/lib/docker-client/index.ts";
 
 describe("Docker stream frames", () => {
   const stream = Buffer.concat([encodeDockerFrame(1, Buffer.from("out")), encodeDockerFrame(2, Buffer.from("")), encodeDockerFrame(2, Buffer.from("errors"))]);

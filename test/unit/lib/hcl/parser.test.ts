@@ -48,5 +48,6 @@ describe("parseHcl", () => {
     ["too many labels", `a ${'"x" '.repeat(500)}{}`, "At 1:1: nested deeper than 100 levels"],
     ["excessive nesting", "a = ".concat("[".repeat(500)), "At 1:105: nested deeper than 100 levels"],
   ];
-  for (const [name, text, message] of errors) it(`rejects ${name} and reports the position`, () => assert.throws(() => parseHcl(text), { name: "HclError", message }));
+  for (const [name, text, message] of errors)
+    it(`rejects ${name} and reports the position`, () => assert.throws(() => parseHcl(text), { name: "HclError", message }));
 });

@@ -6,7 +6,7 @@ import { assert } from "../../../../src/lib/util/assert.ts";
 import { inBackground } from "../../../../src/lib/util/background.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { ScriptedBackend, testOptions } from "../../api/consul/scripted-backend.ts";
-import { backendOf, idOf, startRpc } from "../../cluster/rpc/helpers.ts";
+import { createFakeBackend, startRpc, testNodeId } from "../../cluster/rpc/helpers.ts";
 
 const ALIVE_MS = 500;
 const ignore = (): void => undefined;
@@ -23,8 +23,8 @@ const PLACES: Readonly<Record<string, () => unknown>> = {
   "a call of another server": async () => {
     const scope = new Scope();
     const [one, two] = [await startRpc(scope, 1), await startRpc(scope, 2)];
-    two.serve(backendOf({ "Status.Leader": fault }));
-    one.call({ id: idOf(2), address: two.address }, "Status.Leader", { datacenter: "" }).catch(ignore);
+    two.serve(createFakeBackend({ "Status.Leader": fault }));
+    one.call({ id: testNodeId(2), address: two.address }, "Status.Leader", { datacenter: "" }).catch(ignore);
   },
   "a request of HTTP": async () => {
     const server = await startHttp({ ...testOptions(new ScriptedBackend({ "KV.Get": fault })), listenAddresses: ["127.0.0.1:0"] });

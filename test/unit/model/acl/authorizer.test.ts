@@ -1,6 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ALLOW_ALL, type Authorizer, createAuthorizer, DENY_ALL, nodeIdentityRules, parseRules, serviceIdentityRules } from "../../../../src/model/acl/index.ts";
+import {
+  ALLOW_ALL,
+  type Authorizer,
+  createAuthorizer,
+  DENY_ALL,
+  nodeIdentityRules,
+  parseRules,
+  serviceIdentityRules,
+} from "../../../../src/model/acl/index.ts";
 import { SimRandom } from "../../../sim/engine/random.ts";
 
 const of = (...texts: readonly string[]): ReturnType<typeof createAuthorizer> => createAuthorizer(texts.map(parseRules), "deny");
@@ -40,7 +48,12 @@ describe("Authorizer", () => {
   it("applies global rules and requires acl write access for snapshots", () => {
     const authorizer = of('operator = "read" acl = "write"');
     assert.deepEqual(
-      [authorizer.allowsGlobal("operator", "read"), authorizer.allowsGlobal("operator", "write"), authorizer.allowsGlobal("keyring", "read"), authorizer.allowsSnapshots],
+      [
+        authorizer.allowsGlobal("operator", "read"),
+        authorizer.allowsGlobal("operator", "write"),
+        authorizer.allowsGlobal("keyring", "read"),
+        authorizer.allowsSnapshots,
+      ],
       [true, false, false, true],
     );
   });
@@ -103,7 +116,12 @@ describe("Authorizer", () => {
   it("grants the permissions of service and node identities", () => {
     const authorizer = createAuthorizer([serviceIdentityRules("web"), nodeIdentityRules("n1")], "deny");
     assert.deepEqual(
-      [authorizer.allows("service", "web", "write"), authorizer.allows("service", "db", "write"), authorizer.allows("service", "db", "read"), authorizer.allows("node", "n1", "write")],
+      [
+        authorizer.allows("service", "web", "write"),
+        authorizer.allows("service", "db", "write"),
+        authorizer.allows("service", "db", "read"),
+        authorizer.allows("node", "n1", "write"),
+      ],
       [true, false, true, true],
     );
     assert.equal(authorizer.allowsIntentions("db", "read"), true);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { checkedInstanceRow, compileFilter, FilterCache, FilterError, type FilterType, nodeRow, serviceNodeRow } from "../../../../src/model/filter/index.ts";
-import { MAX_CACHED_FILTERS, MAX_FILTER_DEPTH, MAX_EXPRESSION_LENGTH } from "../../../../src/model/filter/limits.ts";
+import { MAX_CACHED_FILTERS, MAX_EXPRESSION_LENGTH, MAX_FILTER_DEPTH } from "../../../../src/model/filter/limits.ts";
 import { CHECKED, NODES, SERVICES } from "./rows.ts";
 
 /** Results recorded from Consul 1.8.7 with the same rows. */

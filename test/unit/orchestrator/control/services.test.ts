@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type JsonResponse, ApiSwarm, minimalService } from "./support.ts";
+import { ApiSwarm, type JsonResponse, minimalService } from "./support.ts";
 
 describe("service API", () => {
   it("returns the normalized spec, with defaults applied and empty fields omitted", async () => {
@@ -181,7 +181,9 @@ describe("service API", () => {
     await swarm.requestOk("POST /services/create", minimalService("web", { Mode: { Replicated: { Replicas: 2 } } }));
     await swarm.run(1_000);
     const counted = async (): Promise<readonly unknown[]> =>
-      ((await swarm.requestOk("GET /services?status=true")) as unknown as readonly { readonly ServiceStatus: unknown }[]).map(({ ServiceStatus }) => ServiceStatus);
+      ((await swarm.requestOk("GET /services?status=true")) as unknown as readonly { readonly ServiceStatus: unknown }[]).map(
+        ({ ServiceStatus }) => ServiceStatus,
+      );
     assert.deepEqual(await counted(), [{ RunningTasks: 2, DesiredTasks: 2, CompletedTasks: 0 }]);
 
     const [web] = (await swarm.requestOk("GET /services")) as unknown as readonly { readonly ID: string; readonly Version: { readonly Index: number } }[];

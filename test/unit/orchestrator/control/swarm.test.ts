@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { createAuthority } from "../../../../src/lib/pki/index.ts";
+import { createCa } from "../../../../src/lib/pki/index.ts";
 import { admit } from "../../../../src/orchestrator/admissions.ts";
 import { withoutTimes } from "../../../../src/orchestrator/plan/index.ts";
-import { type JsonResponse, ApiSwarm } from "./support.ts";
+import { ApiSwarm, type JsonResponse } from "./support.ts";
 
 async function createSwarm(): Promise<ApiSwarm> {
   const swarm = new ApiSwarm();
   swarm.addCluster();
   const { cluster } = swarm.view;
   assert.ok(cluster !== undefined);
-  swarm.write([{ table: "clusters", seen: cluster.modifyIndex, put: { ...withoutTimes(cluster), authority: await createAuthority("swarm-ca", Date.now()) } }]);
+  swarm.write([{ table: "clusters", seen: cluster.modifyIndex, put: { ...withoutTimes(cluster), authority: await createCa("swarm-ca", Date.now()) } }]);
   return swarm;
 }
 
@@ -92,7 +92,9 @@ describe("swarm API", () => {
     await using swarm = await createSwarm();
     const key = async (): Promise<string> => String((await swarm.requestOk("GET /swarm/unlockkey"))["UnlockKey"]);
     const update = async (locks: boolean, more = ""): Promise<void> =>
-      void (await swarm.requestOk(`POST /swarm/update?version=${index(await swarm.requestOk("GET /swarm"))}${more}`, { EncryptionConfig: { AutoLockManagers: locks } }));
+      void (await swarm.requestOk(`POST /swarm/update?version=${index(await swarm.requestOk("GET /swarm"))}${more}`, {
+        EncryptionConfig: { AutoLockManagers: locks },
+      }));
     assert.equal(await key(), "");
     await update(true);
     const first = await key();
@@ -129,7 +131,10 @@ describe("swarm API", () => {
       assert.equal(await swarm.requestError(`POST /swarm/update?version=${version}`, body), why);
     }
     assert.equal(await swarm.requestError(`POST /swarm/update?version=${version - 1}`, {}), "500 rpc error: code = Unknown desc = update out of sequence");
-    assert.equal(await swarm.requestError(`POST /swarm/update?version=${version}&rotateWorkerToken=maybe`, {}), "400 invalid value for rotateWorkerToken: maybe");
+    assert.equal(
+      await swarm.requestError(`POST /swarm/update?version=${version}&rotateWorkerToken=maybe`, {}),
+      "400 invalid value for rotateWorkerToken: maybe",
+    );
   });
 });
 

@@ -7,7 +7,7 @@ import { gzipSync } from "node:zlib";
 import { pack } from "tar-stream";
 import { RealFiles } from "../../../../src/lib/platform/files.ts";
 import { asIndex, asNodeId, asTerm } from "../../../../src/lib/util/ids.ts";
-import { inspectArchive, readArchive, checkStateFormat, writeArchive } from "../../../../src/server/snapshot-archive/index.ts";
+import { checkStateFormat, inspectArchive, readArchive, writeArchive } from "../../../../src/server/snapshot-archive/index.ts";
 
 const META = {
   index: asIndex(42),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { StoreHarness, check, assertDone, node, service } from "./harness.ts";
+import { assertDone, check, node, StoreHarness, service } from "./harness.ts";
 
 const A = "aaaa1111-bbbb-2222-cccc-333344445555";
 const B = "bbbb1111-bbbb-2222-cccc-333344445555";

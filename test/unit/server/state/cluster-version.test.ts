@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { encodeCommand, entryVersion, inspectSnapshot, snapshotVersion } from "../../../../src/server/state/index.ts";
-import { StoreHarness, assertDone } from "./harness.ts";
+import { assertDone, StoreHarness } from "./harness.ts";
 import { createHarnessAtVersion, snapshotChunks } from "./versioned-states.ts";
 
 describe("the cluster version", () => {

@@ -1,7 +1,15 @@
 import assert from "node:assert/strict";
 import { type ByteString, utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import type { CatalogNode, Check, KvWrite, ServiceInstance, Session } from "../../../../src/model/index.ts";
-import { type CommandBodies, type CommandType, encodeCommand, type CommandResults, type StateEvent, StateStore, WatchSet } from "../../../../src/server/state/index.ts";
+import {
+  type CommandBodies,
+  type CommandResults,
+  type CommandType,
+  encodeCommand,
+  type StateEvent,
+  StateStore,
+  WatchSet,
+} from "../../../../src/server/state/index.ts";
 import { sampleCheck as check, sampleService as service } from "../../../support/samples.ts";
 
 export { check, service };

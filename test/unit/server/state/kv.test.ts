@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { KvEntry } from "../../../../src/model/index.ts";
-import { StoreHarness, bytes, key, OTHER, SESSION } from "./harness.ts";
+import { bytes, key, OTHER, SESSION, StoreHarness } from "./harness.ts";
 
 function entry(bench: StoreHarness, name: string): KvEntry {
   const { value } = bench.store.kv.get(key(name));

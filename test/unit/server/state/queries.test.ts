@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import type { PreparedQuery } from "../../../../src/model/index.ts";
 import type { CommandResults } from "../../../../src/server/state/index.ts";
 import { SAMPLE_AUTOPILOT, sampleQuery } from "../../../support/samples.ts";
-import { StoreHarness, assertDone, SESSION } from "./harness.ts";
+import { assertDone, SESSION, StoreHarness } from "./harness.ts";
 
 const TEMPLATE = { type: "name_prefix_match", regexp: "", removeEmptyTags: false };
 

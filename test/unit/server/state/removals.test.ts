@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { HEEDS_NO_REMOVAL, type Registration, type RemovalCutoffs } from "../../../../src/model/index.ts";
 import { MAX_REMOVALS, REMOVALS_AFTER_EVICTION } from "../../../../src/server/state/limits.ts";
-import { StoreHarness, check, assertDone, node, service } from "./harness.ts";
+import { assertDone, check, node, StoreHarness, service } from "./harness.ts";
 
 const WEB: Registration = { node: node("n1"), skipNodeUpdate: true, service: service("web"), checks: [check("up", { serviceId: "web" }), check("hot")] };
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { StoreHarness, check, assertDone, key, node, OTHER, SESSION, service } from "./harness.ts";
+import { assertDone, check, key, node, OTHER, SESSION, StoreHarness, service } from "./harness.ts";
 
 function setUp(): StoreHarness {
   const harness = new StoreHarness();
@@ -111,7 +111,10 @@ describe("sessions", () => {
   for (const { say, end } of [
     { say: "its check becomes critical", end: (store: StoreHarness) => store.check("up", { status: "critical" }) },
     { say: "its check is removed", end: (store: StoreHarness) => assertDone(store.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "up" })) },
-    { say: "the service of its check is removed", end: (store: StoreHarness) => assertDone(store.run("catalog.deregister", { node: "n1", serviceId: "web", checkId: "" })) },
+    {
+      say: "the service of its check is removed",
+      end: (store: StoreHarness) => assertDone(store.run("catalog.deregister", { node: "n1", serviceId: "web", checkId: "" })),
+    },
     { say: "its node is removed", end: (store: StoreHarness) => assertDone(store.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "" })) },
     { say: "its node is renamed", end: (store: StoreHarness) => store.node("n1", { id: "aaaaaaaa-0000-0000-0000-000000000001" }) },
     { say: "it is destroyed", end: (store: StoreHarness) => assertDone(store.run("session.destroy", { id: SESSION })) },

@@ -7,7 +7,7 @@ import { ChunkWriter } from "../../../../src/server/state/snapshot-writer.ts";
 import { Tables } from "../../../../src/server/state/tables/tables.ts";
 import { numbers } from "../../../support/numbers.ts";
 import { SAMPLE_AUTOPILOT } from "../../../support/samples.ts";
-import { StoreHarness, bytes, check, assertDone, key, node, service, session } from "./harness.ts";
+import { assertDone, bytes, check, key, node, StoreHarness, service, session } from "./harness.ts";
 
 /** Applies random writes and deletions to the tables. */
 function scramble(bench: StoreHarness, randomInt: (below: number) => number, steps: number): void {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { KvRead, KvWrite, TxnOp } from "../../../../src/model/index.ts";
-import { StoreHarness, bytes, check, key, node, OTHER, SESSION, service } from "./harness.ts";
+import { bytes, check, key, node, OTHER, SESSION, StoreHarness, service } from "./harness.ts";
 
 const kv = (op: KvWrite | KvRead): TxnOp => ({ kind: "kv", op });
 const set = (name: string, value: string): TxnOp => kv({ verb: "set", key: key(name), value: bytes(value), flags: 0n });
@@ -139,7 +139,10 @@ describe("transactions", () => {
     );
     const checkResult = results[2];
     assert.ok(checkResult?.kind === "check");
-    assert.deepEqual([checkResult.check.status, checkResult.check.serviceName, checkResult.check.serviceTags, checkResult.check.createIndex], ["critical", "api", ["t"], bench.index]);
+    assert.deepEqual(
+      [checkResult.check.status, checkResult.check.serviceName, checkResult.check.serviceTags, checkResult.check.createIndex],
+      ["critical", "api", ["t"], bench.index],
+    );
   });
 
   it("runs read-only transactions without changing the state", () => {

@@ -1,4 +1,4 @@
-import { StoreHarness, assertDone } from "./harness.ts";
+import { assertDone, StoreHarness } from "./harness.ts";
 
 const POLICY = { table: "aclPolicies", seen: 0, put: { id: "p", name: "p", description: "", rules: "", datacenters: [] } } as const;
 

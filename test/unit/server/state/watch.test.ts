@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { WatchSet } from "../../../../src/server/state/index.ts";
-import { StoreHarness, key, OTHER, SESSION } from "./harness.ts";
+import { key, OTHER, SESSION, StoreHarness } from "./harness.ts";
 
 type Read = (bench: StoreHarness) => (watch: WatchSet) => unknown;
 type Change = (bench: StoreHarness) => void;

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { DEFAULT_TIMING } from "../../../../../src/cluster/raft/core/index.ts";
 import { asIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
 import { bootstrapped, Cluster, id, Server, voters } from "./cluster.ts";
-import { append, buildDisk, isVoteGranted, receive, expireVoteWithholding, getLogTerms, voteRequest } from "./messages.ts";
+import { append, buildDisk, expireVoteWithholding, getLogTerms, isVoteGranted, receive, voteRequest } from "./messages.ts";
 
 const { electionTicks, heartbeatTicks, withholdTicks } = DEFAULT_TIMING;
 

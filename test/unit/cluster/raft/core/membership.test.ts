@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { DEFAULT_TIMING } from "../../../../../src/cluster/raft/core/index.ts";
-import { ConfigurationHistory, validateRaftConfiguration, buildRaftConfiguration, planChange } from "../../../../../src/cluster/raft/core/membership.ts";
+import { buildRaftConfiguration, ConfigurationHistory, planChange, validateRaftConfiguration } from "../../../../../src/cluster/raft/core/membership.ts";
 import type { Entry, MembershipChange } from "../../../../../src/cluster/raft/core/types.ts";
 import { asIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
 import { bootstrapped, Cluster, emptyDisk, id, server, text, voters } from "./cluster.ts";

@@ -1,0 +1,39 @@
+import { BadRequestError, KvorumError, messageOf } from "../../lib/util/errors.ts";
+
+/** Thrown for a check definition that cannot be run. */
+export class InvalidCheckError extends BadRequestError {
+  override readonly name = "InvalidCheckError";
+  readonly reason: string;
+
+  constructor(reason: string) {
+    super(`Invalid check: ${reason}`);
+    this.reason = reason;
+  }
+}
+
+/** Thrown when a script check is registered on an agent that has script checks disabled. */
+export class ScriptsDisabledError extends KvorumError {
+  override readonly name = "ScriptsDisabledError";
+}
+
+/** An error in a configured service or check definition. The message matches Consul's. */
+export interface DefinitionFailure {
+  readonly message: string;
+  /**
+   * Whether the error aborts agent startup, as in Consul. An unusable address, an invalid status
+   * and a check whose service may yet be restored from disk are not fatal.
+   */
+  readonly isFatal: boolean;
+}
+
+/** Converts a service registration error to a definition error. */
+export function toServiceDefinitionFailure(name: string, error: unknown): DefinitionFailure {
+  if (error instanceof InvalidCheckError) return { message: `Failed to validate checks for service "${name}": ${error.reason}`, isFatal: true };
+  return { message: `Failed to register service "${name}": ${messageOf(error)}`, isFatal: error instanceof ScriptsDisabledError };
+}
+
+/** Converts a check registration error to a definition error. */
+export function toCheckDefinitionFailure(name: string, error: unknown): DefinitionFailure {
+  if (error instanceof InvalidCheckError) return { message: `Failed to register check '${name}': Check is not valid: ${error.reason}`, isFatal: true };
+  return { message: `Failed to register check '${name}': ${messageOf(error)}`, isFatal: error instanceof ScriptsDisabledError };
+}

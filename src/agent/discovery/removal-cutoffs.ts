@@ -1,0 +1,28 @@
+import { KvorumError } from "../../lib/util/errors.ts";
+import { HEEDS_NO_REMOVAL, type RemovalCutoffs, type Removed } from "../../model/index.ts";
+
+interface CutoffEntry {
+  readonly heeds: number;
+  readonly registeredAt: number;
+}
+
+/** The result to assume when a registration response lists no removals. */
+export const NOTHING_REMOVED: Removed = { services: [], checks: [] };
+
+/**
+ * Returns the removal cutoffs to send with a registration, or `undefined` if no removal can apply
+ * to it.
+ */
+export function buildRemovalCutoffs(service: CutoffEntry | undefined, checks: readonly CutoffEntry[]): RemovalCutoffs | undefined {
+  const registered = { service: service?.registeredAt ?? 0, checks: checks.map(({ registeredAt }) => registeredAt) };
+  const heeds = { service: service?.heeds ?? HEEDS_NO_REMOVAL, checks: checks.map((check) => check.heeds), registered };
+  return heeds.service === HEEDS_NO_REMOVAL && heeds.checks.every((cutoff) => cutoff === HEEDS_NO_REMOVAL) ? undefined : heeds;
+}
+
+/**
+ * Reports whether a failed write may still have been applied. If so, the entry may have been in the
+ * catalog and been removed since.
+ */
+export function mayHaveBeenApplied(error: unknown): boolean {
+  return error instanceof KvorumError && (error.code === "leadership-lost" || error.code === "timeout");
+}

@@ -1,0 +1,55 @@
+import { isIPv4, isIPv6 } from "node:net";
+import { isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
+import type { CheckDefinition, LocalService, ServiceDefinition } from "../../model/index.ts";
+
+/**
+ * Returns the IDs of a service's checks. Checks without an explicit ID are numbered by position if
+ * there are several.
+ */
+export function resolveCheckIds(serviceId: string, checks: readonly CheckDefinition[]): readonly string[] {
+  return checks.map(({ id }, at) => id || `service:${serviceId}${checks.length > 1 ? `:${at + 1}` : ""}`);
+}
+
+/** Converts a definition to a local service, applying defaults. */
+export function toLocalService(definition: ServiceDefinition, node: string): LocalService {
+  const { address, port, connect } = definition;
+  return {
+    node,
+    id: definition.id || definition.name,
+    kind: definition.kind,
+    service: definition.name,
+    tags: definition.tags,
+    address,
+    taggedAddresses: withDefaultTaggedAddresses(definition.taggedAddresses, address, port),
+    meta: definition.meta,
+    port,
+    ...(definition.socketPath === "" ? {} : { socketPath: definition.socketPath }),
+    weights: withDefaultWeights(definition.weights),
+    enableTagOverride: definition.enableTagOverride,
+    proxy: withUpstreamTypes(definition.proxy),
+    connect: connect?.native === true ? { Native: true } : undefined,
+  };
+}
+
+/**
+ * Applies the default weights. Only a sidecar can have a passing weight of 0, because its weights
+ * are not validated.
+ */
+function withDefaultWeights(configured: ServiceDefinition["weights"]): LocalService["weights"] {
+  return configured === undefined ? { passing: 1, warning: 1 } : { ...configured, passing: configured.passing === 0 ? 1 : configured.passing };
+}
+
+/**
+ * Adds default LAN and WAN tagged addresses for the address's IP family, if it is an IP address.
+ */
+function withDefaultTaggedAddresses(configured: LocalService["taggedAddresses"], address: string, port: number): LocalService["taggedAddresses"] {
+  const family = isIPv4(address) ? "ipv4" : isIPv6(address) ? "ipv6" : undefined;
+  if (family === undefined) return configured;
+  return { [`lan_${family}`]: { address, port }, [`wan_${family}`]: { address, port }, ...configured };
+}
+
+function withUpstreamTypes(proxy: JsonObject | undefined): JsonObject | undefined {
+  const upstreams = proxy?.["Upstreams"];
+  if (proxy === undefined || !isJsonArray(upstreams)) return proxy;
+  return { ...proxy, Upstreams: upstreams.map((one) => (isJsonObject(one) ? { ...one, DestinationType: one["DestinationType"] || "service" } : one)) };
+}

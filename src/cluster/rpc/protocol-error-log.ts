@@ -1,0 +1,26 @@
+import type { Clock, Logger } from "../../lib/platform/index.ts";
+import { MAX_PROTOCOL_ERROR_HOSTS, PROTOCOL_ERROR_LOG_INTERVAL_MS } from "./limits.ts";
+
+/**
+ * Logs peers that speak another protocol, such as a Consul agent in the same pool. The log is
+ * rate-limited per host, because they keep reconnecting.
+ */
+export class ProtocolErrorLog {
+  readonly #clock: Pick<Clock, "now">;
+  readonly #logger: Logger;
+  readonly #lastLoggedAt = new Map<string, number>();
+
+  constructor(clock: Pick<Clock, "now">, logger: Logger) {
+    this.#clock = clock;
+    this.#logger = logger;
+  }
+
+  report(remote: string, reason: string): void {
+    const host = remote.slice(0, remote.lastIndexOf(":"));
+    const now = this.#clock.now();
+    if (now - (this.#lastLoggedAt.get(host) ?? Number.NEGATIVE_INFINITY) < PROTOCOL_ERROR_LOG_INTERVAL_MS) return;
+    if (this.#lastLoggedAt.size >= MAX_PROTOCOL_ERROR_HOSTS) this.#lastLoggedAt.clear();
+    this.#lastLoggedAt.set(host, now);
+    this.#logger.warn("Connection closed", { remote, error: reason });
+  }
+}

@@ -1,0 +1,118 @@
+import { join } from "node:path";
+import type { Platform } from "../../lib/platform/index.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { asNodeId, type NodeId } from "../../lib/util/ids.ts";
+import type { DataEncryption } from "./encryption/data-encryption.ts";
+import { CorruptError } from "./errors.ts";
+import { FormatFile } from "./format.ts";
+
+const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
+
+/**
+ * Directories that hold keys, tokens and stored values. An earlier version left them
+ * world-readable.
+ */
+const PRIVATE_DIRECTORIES = ["raft", "serf", "services", "checks"];
+
+/** Matches snapshot uploads left behind by a server that was killed during a restore. */
+const STALE_UPLOAD_PATTERN = /^restore-[0-9a-f-]{36}$/;
+
+/** A data directory that this process has locked until it is disposed. */
+export interface DataDirectory extends AsyncDisposable {
+  readonly path: string;
+  /**
+   * Returns the node ID, as Consul does: `wanted` if provided (it is then stored), else the
+   * contents of the `node-id` file, else a new ID.
+   */
+  nodeId(wanted: string | undefined): Promise<NodeId>;
+}
+
+export interface DataDirectoryOptions {
+  readonly platform: Pick<Platform, "files" | "random">;
+  readonly folder: string;
+  /** Required to open an encrypted data directory. */
+  readonly encryption?: DataEncryption | undefined;
+}
+
+/**
+ * Creates or opens a data directory, locks it and checks its format. Rejects with `disk` if it is
+ * in use, has a newer format or contains a Consul server's log; with `corrupt` if the format file
+ * is unreadable; and with `config` if it is encrypted and there is no key.
+ */
+export async function openDataDirectory(options: DataDirectoryOptions): Promise<DataDirectory> {
+  const { platform, folder, encryption } = options;
+  await platform.files.makeFolder(folder);
+  const lock = await platform.files.lock(folder);
+  let owned: AsyncDisposable | undefined;
+  try {
+    const { isNew } = await checkFormat(options);
+    const uploads = (await platform.files.list(folder)).filter((name) => STALE_UPLOAD_PATTERN.test(name));
+    await afterStart(encryption, async () => {
+      for (const name of uploads) await platform.files.remove(join(folder, name));
+    });
+    for (const name of PRIVATE_DIRECTORIES) {
+      const path = join(folder, name);
+      if ((await platform.files.list(path)).length > 0) await platform.files.makeFolder(path, { private: true });
+    }
+    owned = await encryption?.own({ isNew });
+  } catch (error) {
+    await lock[Symbol.asyncDispose]();
+    throw error;
+  }
+  return {
+    path: folder,
+    nodeId: (wanted) => findNodeId(options, wanted),
+    async [Symbol.asyncDispose]() {
+      await owned?.[Symbol.asyncDispose]();
+      await lock[Symbol.asyncDispose]();
+    },
+  };
+}
+
+/** Applies a change once the agent has started, or immediately if no start is in progress. */
+export function afterStart(encryption: DataEncryption | undefined, change: () => Promise<void>): Promise<void> {
+  return encryption === undefined ? change() : encryption.changes.apply(change);
+}
+
+async function checkFormat({ platform: { files }, folder, encryption }: DataDirectoryOptions): Promise<{ readonly isNew: boolean }> {
+  if ((await files.size(join(folder, "raft", "raft.db"))) !== undefined) {
+    throw new KvorumError(
+      "disk",
+      `Cannot open data directory "${folder}": it belongs to a Consul server ("raft/raft.db"), whose log is in another format. ` +
+        "Choose an empty directory, and bring the keys over with `kv export` there and `kv import` here",
+    );
+  }
+  const file = encryption?.format ?? new FormatFile(files, folder);
+  const format = await file.read();
+  if (format === undefined) {
+    if ((await files.list(join(folder, "raft", "log"))).length > 0) throw new CorruptError(file.path, "it is missing");
+    await file.update();
+    return { isNew: true };
+  }
+  if (format.encrypted && encryption === undefined)
+    throw new KvorumError("config", `Cannot open data directory "${folder}": it is encrypted, and no key was given`);
+  return { isNew: false };
+}
+
+async function findNodeId({ platform, folder, encryption }: DataDirectoryOptions, wanted: string | undefined): Promise<NodeId> {
+  const path = join(folder, "node-id");
+  const stored = (await platform.files.read(path))?.toString("utf8").trim().toLowerCase();
+  if (wanted === undefined && stored !== undefined) {
+    if (!UUID.test(stored)) throw new CorruptError(path, `"${stored.slice(0, 40)}" is not a node id`);
+    return asNodeId(stored);
+  }
+  const id = wanted?.toLowerCase() ?? newUuid(platform.random.bytes(16));
+  if (!UUID.test(id)) throw new KvorumError("config", `Cannot use node id "${wanted}": it is not a UUID`);
+  const store = (): Promise<void> => platform.files.replace(path, Buffer.from(id));
+  if (stored === undefined) await store();
+  else if (id !== stored) await afterStart(encryption, store);
+  return asNodeId(id);
+}
+
+/** Formats random bytes as a version 4 UUID (RFC 9562 §5.4). */
+function newUuid(bytes: Uint8Array): string {
+  const copy = Buffer.from(bytes);
+  copy[6] = ((copy[6] ?? 0) & 0x0f) | 0x40;
+  copy[8] = ((copy[8] ?? 0) & 0x3f) | 0x80;
+  return copy.toString("hex").replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+}

@@ -1,0 +1,65 @@
+import { type Clock, pause } from "../../lib/platform/index.ts";
+import { unlessAborted } from "../../lib/util/abort.ts";
+import { type Assignments, type Backend, heldIn, type Read, type TaskRow, withChanges, withDelta } from "../../model/index.ts";
+import { fetchAssignments } from "./node-calls.ts";
+
+export interface AssignmentWatcherOptions {
+  readonly backend: Backend;
+  readonly clock: Clock;
+  readonly nodeId: string;
+  /** Cancels the pending query. */
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Watches a node's assignments on behalf of all consumers in the agent. Runs one blocking query at
+ * a time and receives only the changes. Any server can respond without forwarding to the leader.
+ */
+export class AssignmentWatcher {
+  readonly #options: AssignmentWatcherOptions;
+  #known: Read<Assignments> | undefined;
+  /** The known tasks by ID. */
+  #byId = new Map<string, TaskRow>();
+  #pendingFetch: Promise<Read<Assignments>> | undefined;
+
+  constructor(options: AssignmentWatcherOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Returns the full assignments once their index differs from `index`, or immediately if it is 0.
+   * After a few minutes they are returned unchanged, so that consumers can reconcile. Rejects if
+   * either signal aborts or no server responds.
+   */
+  async read(index: number, signal: AbortSignal): Promise<Read<Assignments>> {
+    if (this.#known !== undefined && this.#known.meta.index !== index) return this.#known;
+    this.#pendingFetch ??= this.#fetch().finally(() => (this.#pendingFetch = undefined));
+    return unlessAborted(this.#pendingFetch, signal);
+  }
+
+  async #fetch(): Promise<Read<Assignments>> {
+    const known = this.#known;
+    const response = known === undefined ? await this.#fetchAll() : ((await this.#fetchChanges(known)) ?? (await this.#fetchAll()));
+    if (response.value.delta === undefined) this.#byId = new Map(response.value.tasks.map((task) => [task.id, task]));
+    this.#known = response.value.node === undefined ? undefined : response;
+    return response;
+  }
+
+  #fetchAll(): Promise<Read<Assignments>> {
+    return fetchAssignments(this.#options.backend, { ...this.#options, minIndex: 0 });
+  }
+
+  /**
+   * Fetches and applies the changes. Returns `undefined` if they do not match the known state, for
+   * example because this server lags behind the previous one. The caller then reads from the
+   * leader.
+   */
+  async #fetchChanges({ value: known, meta: { index } }: Read<Assignments>): Promise<Read<Assignments> | undefined> {
+    const pauseMs = known.delta?.pauseMs ?? 0;
+    if (pauseMs > 0) await pause(this.#options.clock, pauseMs, this.#options.signal);
+    const { value, meta } = await fetchAssignments(this.#options.backend, { ...this.#options, minIndex: index, held: heldIn(known) });
+    if (meta.index < index) return undefined;
+    const merged = value.delta === undefined ? withChanges(known, value) : withDelta(known, value, this.#byId);
+    return merged && { value: merged, meta };
+  }
+}

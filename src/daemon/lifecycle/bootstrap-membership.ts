@@ -1,0 +1,70 @@
+import { createCa } from "../../lib/pki/index.ts";
+import type { Random } from "../../lib/platform/index.ts";
+import { type Admission, type NodeAccess, newSwarmId } from "../../model/index.ts";
+import type { ClusterOptions } from "../../orchestrator/index.ts";
+import { certificateLifeMs } from "../roles/index.ts";
+import type { ManagerAddresses } from "./addresses.ts";
+import { issueIdentity } from "./identity.ts";
+import type { Membership } from "./membership.ts";
+
+const GOSSIP_KEY_BYTES = 32;
+
+export interface BootstrapMembershipRequest {
+  readonly agentId: string;
+  readonly datacenter: string;
+  readonly addresses: ManagerAddresses;
+  readonly availability: Admission["availability"];
+  readonly options: ClusterOptions;
+  /**
+   * Whether agents use certificates issued by the new cluster for TLS, rather than configured
+   * files.
+   */
+  readonly secured: boolean;
+  /**
+   * The initial management token. If empty, ACLs are enabled only if the configuration enables
+   * them.
+   */
+  readonly accessToken: string;
+  /**
+   * The raw `CAConfig.NodeCertExpiry`. The first certificate is issued before the settings are
+   * validated and stored.
+   */
+  readonly certificateExpiryNs?: unknown;
+  readonly now: number;
+  readonly random: Random;
+}
+
+export interface BootstrapMembership extends Membership {
+  readonly founding: ClusterOptions & Required<Pick<ClusterOptions, "authority" | "joinSecrets">>;
+}
+
+/**
+ * Generates a new cluster's CA, join tokens and gossip key, and the membership of its first server.
+ */
+export async function createBootstrapMembership(request: BootstrapMembershipRequest): Promise<BootstrapMembership> {
+  const { agentId, datacenter, addresses, availability, options, secured, accessToken, now, random } = request;
+  const authority = await createCa("swarm-ca", now);
+  const lifeMs = certificateLifeMs(request.certificateExpiryNs);
+  const identity = secured ? await issueIdentity(authority, { agentId, role: "manager", clusterId: "swarm", datacenter, now, lifeMs }) : undefined;
+  return {
+    role: "manager",
+    nodeId: "",
+    datacenter,
+    founds: true,
+    founding: { ...options, restricted: true, authority, joinSecrets: { worker: newSwarmId(random), manager: newSwarmId(random) } },
+    servers: [],
+    gossipKey: Buffer.from(random.bytes(GOSSIP_KEY_BYTES)).toString("base64"),
+    identity,
+    access: accessToken === "" ? undefined : createInitialAccess(accessToken),
+    ...addresses,
+    availability,
+  };
+}
+
+/**
+ * Returns the bootstrap node's initial access. It has no join token version, so the node requests
+ * its own token as soon as there is a leader.
+ */
+function createInitialAccess(secretId: string): NodeAccess {
+  return { secretId, joinVersion: "", defaultPolicy: "deny", needsKeyList: false };
+}

@@ -1,0 +1,75 @@
+import { isIP } from "node:net";
+import type { Overlay } from "../../agent/network/overlay/index.ts";
+import type { ServiceNames } from "../../agent/network/proxy/index.ts";
+import { startDns } from "../../api/dns/index.ts";
+import type { Files, Logger, Platform } from "../../lib/platform/index.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import type { Scope } from "../../lib/util/scope.ts";
+import type { RunningClient, RunningNode } from "../roles/index.ts";
+import { CONTAINER_DNS_ANSWER_LIMIT } from "./limits.ts";
+
+/**
+ * Files that list the system's name servers. With systemd-resolved, the first has only the local
+ * stub and the second has the upstream servers.
+ */
+const RESOLVER_FILES = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"];
+
+export interface ContainerDnsOptions {
+  readonly agent: RunningNode | RunningClient;
+  readonly overlay: Overlay;
+  readonly names: ServiceNames;
+  readonly platform: Platform;
+  readonly logger: Logger;
+}
+
+/**
+ * Starts the DNS server on the overlay gateway, which resolves swarm service and catalog names for
+ * containers. It refuses other queries, so that containers fall back to the host's name servers,
+ * which this function returns. Returns `undefined` if the server cannot start.
+ */
+export async function startContainerDns(
+  scope: Scope,
+  { agent, overlay, names, platform, logger }: ContainerDnsOptions,
+): Promise<readonly string[] | undefined> {
+  const { config, ownBackend: backend } = agent;
+  const { domain, altDomain, translateWanAddrs } = config.dns;
+  const servers = await readNameServers(platform.files);
+  const reachable = servers.filter((server) => !isLoopback(server));
+  // Containers cannot reach loopback name servers, so the agent forwards to them.
+  const recursors = reachable.length > 0 ? [] : servers.map((server) => (server.includes(":") ? `[${server}]:53` : `${server}:53`));
+  try {
+    scope.use(
+      await startDns({
+        identity: { domain, altDomain, translateWanAddrs, datacenter: config.datacenter, nodeName: config.nodeName },
+        settings: { ...config.dns, recursors, udpAnswerLimit: CONTAINER_DNS_ANSWER_LIMIT },
+        listenAddresses: ["0.0.0.0:53"],
+        listenOn: overlay.network,
+        clientNames: names,
+        local: undefined,
+        cache: undefined,
+        backend,
+        platform,
+      }),
+    );
+    return reachable;
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    logger.warn("Failed to start DNS for containers; they can resolve only services on their own node", { error: error.message });
+    return undefined;
+  }
+}
+
+async function readNameServers(files: Files): Promise<readonly string[]> {
+  const found: string[] = [];
+  for (const path of RESOLVER_FILES) {
+    const text = (await files.read(path))?.toString("utf8") ?? "";
+    for (const [, address = ""] of text.matchAll(/^[ \t]*nameserver[ \t]+([^\s#;]+)/gm))
+      if (isIP(address) !== 0 && !found.includes(address)) found.push(address);
+    if (found.some((address) => !isLoopback(address))) break;
+  }
+  return found;
+}
+
+function isLoopback(address: string): boolean {
+  return address.startsWith("127.") || address === "::1";
+}

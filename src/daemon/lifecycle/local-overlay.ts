@@ -1,0 +1,43 @@
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Overlay } from "../../agent/network/overlay/index.ts";
+import type { RealPlatform } from "../../lib/platform/index.ts";
+import { passBugs } from "../../lib/util/assert.ts";
+import { messageOf } from "../../lib/util/errors.ts";
+import { Scope } from "../../lib/util/scope.ts";
+import type { AgentEnvironment } from "./task-runner.ts";
+
+export interface LocalOverlayOptions {
+  readonly platform: Omit<RealPlatform, "signals">;
+  readonly environment: AgentEnvironment;
+  readonly dataDir: string;
+  /** The local container engine's address, if there is one. */
+  readonly engine: string | undefined;
+}
+
+/** The node's overlay networks, or the reason why they are unavailable. */
+export type OverlayStatus = { readonly overlay: Overlay; readonly overlayError: undefined } | { readonly overlay: undefined; readonly overlayError: string };
+
+/** Sets up overlay networks if the agent's privileges, tools and kernel allow it. */
+export async function openLocalOverlay(scope: Scope, { platform, environment, dataDir, engine }: LocalOverlayOptions): Promise<OverlayStatus> {
+  if (engine === undefined || !engine.startsWith("unix:"))
+    return { overlay: undefined, overlayError: "Overlay networks need a local engine; set engine to its unix socket and restart the agent" };
+  const logger = platform.log.logger.named("overlay");
+  const overlayScope = scope.use(new Scope());
+  try {
+    const folder = dataDir === "" ? join(tmpdir(), "kvorum-overlay") : dataDir;
+    // The packaged unit links Docker's plugin directory, which only root can enter, to this one.
+    const runtimeDir = environment.userId === 0 ? undefined : environment.env["KVORUM_RUNTIME_DIR"];
+    const socketFolder = runtimeDir ? join(runtimeDir, "plugins") : undefined;
+    const overlay = await Overlay.open(overlayScope, { platform, logger, folder, socketFolder, processId: environment.processId });
+    return { overlay, overlayError: undefined };
+  } catch (error) {
+    // An overlay failure must not prevent the store or the node's other tasks from starting.
+    passBugs(error);
+    await overlayScope[Symbol.asyncDispose]();
+    const remedy = "install iproute2, and restart the agent as root or with CAP_NET_ADMIN and CAP_SYS_ADMIN";
+    const overlayError = `Overlay networks are unavailable (${messageOf(error)}); ${remedy}`;
+    logger.warn(overlayError);
+    return { overlay: undefined, overlayError };
+  }
+}

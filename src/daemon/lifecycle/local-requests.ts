@@ -1,0 +1,34 @@
+import { askCluster, MEMBERSHIP_ROUTES, type SwarmPort, swarmInfo } from "../../api/docker/index.ts";
+import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
+import type { EngineRequest, EngineResponse } from "../../model/index.ts";
+
+/** The routes that a node handles itself. */
+const LOCAL_ROUTES = new Set(["POST /swarm/init", "POST /swarm/join", "POST /swarm/leave", "POST /swarm/unlock", "GET /swarm/unlockkey"]);
+
+/**
+ * Reports whether a locked manager handles this request without a token, which it could not verify.
+ * Such requests either unlock it or report that it is locked.
+ */
+export function isOpenWhileLocked(port: SwarmPort, { method, path }: EngineRequest): boolean {
+  return port.state().state === "locked" && !MEMBERSHIP_ROUTES.includes(`${method} ${path}`);
+}
+
+/**
+ * Handles HTTP API requests about this agent's own swarm membership. Returns `undefined` for
+ * requests that go to the leader, also from a worker. For `GET /info`, returns only the swarm
+ * section.
+ */
+export function handleLocalSwarmRequest(port: SwarmPort, request: EngineRequest): Promise<EngineResponse> | undefined {
+  const asked = `${request.method} ${request.path}`;
+  if (asked === "GET /info") return swarmInfo(port, request.version).then((Swarm) => ({ status: 200, body: { Swarm } }));
+  return LOCAL_ROUTES.has(asked) || ["inactive", "locked"].includes(port.state().state) ? askCluster(port, request) : undefined;
+}
+
+/**
+ * Returns the initial ACL token in a `swarm init` request, which also authorizes the rest of the
+ * bootstrap.
+ */
+export function getInitialAccessToken({ path, body }: EngineRequest): string {
+  const token = path === "/swarm/init" && isJsonObject(body as JsonValue) ? (body as JsonObject)["AccessToken"] : undefined;
+  return typeof token === "string" ? token : "";
+}

@@ -1,0 +1,190 @@
+import { passBugs } from "../../lib/util/assert.ts";
+import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { createOrchestrator } from "../../orchestrator/index.ts";
+import type { Override, RuntimeConfig } from "../config/index.ts";
+import { type AutoConfigResult, type NodeOptions, type RunningClient, type RunningNode, runAutoConfig, type StopReason, startAgent } from "../roles/index.ts";
+import type { MembershipState } from "./membership.ts";
+import { buildConfigOverride, isConfiguredToJoin } from "./override.ts";
+
+export interface RestartableAgentOptions extends Omit<NodeOptions, "config" | "readConfig" | "orchestrator" | "identity"> {
+  /** Re-reads the configuration files and flags. Throws `config` if they are invalid. */
+  readonly readConfig: (override: Override | undefined) => Promise<RuntimeConfig>;
+  /** The environment, from which `auto_config` can read its intro token. */
+  readonly environment?: { readonly env: Readonly<Record<string, string | undefined>> };
+}
+
+/** A change of the agent's role or cluster membership. */
+export interface MembershipChange {
+  readonly state: MembershipState;
+  /** Whether to leave the current cluster first. */
+  readonly leaves: boolean;
+  /** Runs while the agent is stopped and the data directory is unlocked. */
+  readonly between?: () => Promise<void>;
+  /** Reverts `between` if the change fails, before the previous agent starts again. */
+  readonly undo?: () => Promise<void>;
+}
+
+/**
+ * Runs the process's server or client agent. The agent can be restarted in a different role, on the
+ * same addresses, while the rest of the process keeps running.
+ */
+export class RestartableAgent implements AsyncDisposable {
+  /** Resolves when the agent has stopped permanently. */
+  readonly stopped: Promise<StopReason>;
+  readonly #options: RestartableAgentOptions;
+  readonly #listeners = new Set<(agent: RunningNode | RunningClient) => Disposable>();
+  #agent: RunningNode | RunningClient;
+  #state: MembershipState;
+  #attached: Disposable[] = [];
+  #changing = false;
+  #stop: (reason: StopReason) => void = () => undefined;
+
+  private constructor(options: RestartableAgentOptions, state: MembershipState, agent: RunningNode | RunningClient) {
+    this.#options = options;
+    this.#state = state;
+    this.#agent = agent;
+    this.stopped = new Promise((resolve) => {
+      this.#stop = resolve;
+    });
+    this.#watchForStop(agent);
+  }
+
+  /**
+   * Starts the agent. `id` is its node ID, for when it cannot read that itself. Rejects as
+   * `startAgent` does.
+   */
+  static async start(options: RestartableAgentOptions, state: MembershipState, id: string): Promise<RestartableAgent> {
+    return new RestartableAgent(options, state, await startWithMembership(options, state, { id }));
+  }
+
+  get agent(): RunningNode | RunningClient {
+    return this.#agent;
+  }
+
+  get state(): MembershipState {
+    return this.#state;
+  }
+
+  /** Whether the agent is being restarted. */
+  get changing(): boolean {
+    return this.#changing;
+  }
+
+  /** Whether the agent is a member of a cluster or is joining one. */
+  get joined(): boolean {
+    if (typeof this.#state === "object" || this.#state === "locked") return true;
+    if (isConfiguredToJoin(this.#agent.config)) return true;
+    return "knownServers" in this.#agent && this.#agent.knownServers() > 0;
+  }
+
+  /**
+   * Calls `attach` with the current agent and each later one. Its result is disposed before that
+   * agent stops.
+   */
+  onAgent(attach: (agent: RunningNode | RunningClient) => Disposable): void {
+    this.#listeners.add(attach);
+    this.#attached.push(attach(this.#agent));
+  }
+
+  /** Updates the recorded membership without affecting the running agent. */
+  updateState(state: MembershipState): void {
+    this.#state = state;
+  }
+
+  /**
+   * Restarts the agent with a new membership. If that fails, restarts it with the previous one and
+   * rejects with the error. Rejects with `unavailable` if a signal stopped it meanwhile.
+   */
+  async change(change: MembershipChange): Promise<void> {
+    const before = this.#state;
+    this.#changing = true;
+    let ended: StopReason | undefined;
+    // The agent handles signals only while it runs. Without this handler, a signal during the
+    // restart would kill the process midway.
+    using _signals = this.#options.platform.signals?.onSignal((signal) => {
+      if (signal !== "SIGHUP") ended = signal === "SIGINT" ? "interrupt" : "terminate";
+    });
+    try {
+      await this.#stopAgent(change.leaves);
+      await change.between?.();
+      await this.#startAgent(change.state);
+    } catch (error) {
+      const { logger } = this.#options.platform.log;
+      logger.error("Failed to start in the new role; reverting", { error: messageOf(error) });
+      await change.undo?.().catch((failure: unknown) => {
+        passBugs(failure);
+        logger.error("Failed to revert the data directory", { error: messageOf(failure) });
+      });
+      await this.#startAgent(before);
+      throw error;
+    } finally {
+      this.#changing = false;
+      if (ended !== undefined) await this.#stopFor(ended);
+    }
+    if (ended !== undefined) throw new KvorumError("unavailable", "The agent is stopping");
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#detach();
+    await this.#agent[Symbol.asyncDispose]();
+  }
+
+  async #stopFor(reason: StopReason): Promise<void> {
+    await this[Symbol.asyncDispose]();
+    this.#stop(reason);
+  }
+
+  async #stopAgent(leaves: boolean): Promise<void> {
+    this.#detach();
+    if (leaves) await this.#agent.leave();
+    await this.#agent[Symbol.asyncDispose]();
+  }
+
+  async #startAgent(state: MembershipState): Promise<void> {
+    this.#agent = await startWithMembership(this.#options, state, { id: this.#agent.id });
+    this.#state = state;
+    this.#watchForStop(this.#agent);
+    this.#attached = [...this.#listeners].map((attach) => attach(this.#agent));
+  }
+
+  #detach(): void {
+    for (const attached of this.#attached) attached[Symbol.dispose]();
+    this.#attached = [];
+  }
+
+  #watchForStop(agent: RunningNode | RunningClient): void {
+    void agent.stopped.then((reason) => {
+      if (!this.#changing && this.#agent === agent) this.#stop(reason);
+    });
+  }
+}
+
+async function startWithMembership(
+  options: RestartableAgentOptions,
+  state: MembershipState,
+  { id }: { readonly id: string },
+): Promise<RunningNode | RunningClient> {
+  const own = buildConfigOverride(state, { id });
+  const autoConfig = state === "configured" ? await loadAutoConfig(options) : undefined;
+  const override = autoConfig === undefined ? own : { drop: [], defaults: {}, settings: autoConfig.settings };
+  const readConfig = async (): Promise<RuntimeConfig> => {
+    const config = await options.readConfig(override);
+    return state === "locked" ? { ...config, dataDir: "" } : config;
+  };
+  const { identity = autoConfig?.identity, founding } = typeof state === "object" ? state : {};
+  const swarmState = typeof state === "object" ? "member" : state === "locked" ? state : undefined;
+  return startAgent({
+    ...options,
+    identity,
+    swarmState,
+    config: await readConfig(),
+    readConfig,
+    orchestrator: (context) => createOrchestrator(context, founding),
+  });
+}
+
+/** Returns the agent's `auto_config` result, or `undefined` if `auto_config` is disabled. */
+async function loadAutoConfig(options: RestartableAgentOptions): Promise<AutoConfigResult | undefined> {
+  const config = await options.readConfig(undefined);
+  return config.autoConfig.enabled ? runAutoConfig({ ...options, config, env: options.environment?.env ?? {} }) : undefined;
+}

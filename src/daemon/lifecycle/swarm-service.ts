@@ -1,0 +1,67 @@
+import type { SwarmPort } from "../../api/docker/index.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import type { Backend, EngineRequest, EngineResponse } from "../../model/index.ts";
+import { listNetworks } from "../../orchestrator/index.ts";
+import { withToken } from "../roles/index.ts";
+import { answered } from "./errors.ts";
+import { initSwarm } from "./init.ts";
+import { joinSwarm } from "./join.ts";
+import { leaveSwarm } from "./leave.ts";
+import type { SwarmNode } from "./swarm-node.ts";
+import { waitForTableIndex } from "./table-index.ts";
+import { unlockSwarm } from "./unlock.ts";
+
+const WRITE = { datacenter: "", token: "" } as const;
+
+/**
+ * Creates the swarm service behind the Engine API. `token` authorizes its cluster requests; if it
+ * is empty, the agent's own is used.
+ */
+export function createSwarmService(node: SwarmNode, token = ""): SwarmPort {
+  const backend = (): Backend => withToken(node.agent.ownBackend, () => token || node.agent.tokens.forRequests);
+  const serialized = (run: () => Promise<EngineResponse>): Promise<EngineResponse> => answered(() => node.exclusively(run));
+  return {
+    state: () => node.state(),
+    callers: () => node.agent.callers,
+    withToken: (other) => createSwarmService(node, other),
+    checkHost: async (access) => node.agent.access?.checkHost(token, access),
+    checkSwarm: async (action) => node.agent.access?.checkSwarm(token, action),
+    accessorId: async () => (await node.agent.access?.accessorId(token)) ?? "",
+    request: async (request) => {
+      const response = await forwardToLeader(node.agent, { backend: backend(), request, token });
+      if (concernsUnlockKey(request)) await node.syncUnlockKey();
+      return response;
+    },
+    init: (request) => serialized(() => initSwarm(node, request)),
+    join: (request) => serialized(() => joinSwarm(node, request)),
+    leave: (options) => serialized(() => leaveSwarm(node, options)),
+    unlock: (request) => serialized(() => unlockSwarm(node, request)),
+    index: (table, wait) => waitForTableIndex(backend(), table, wait),
+    logs: (of, options) => node.logs(of, { ...options, backend: backend() }),
+    programmed: async (networkId) => node.overlay?.programmed(networkId),
+    onEvent: (listener) => node.onEvent(listener),
+  };
+}
+
+/** Reports whether a request can change or show the unlock key. */
+export function concernsUnlockKey({ path }: EngineRequest): boolean {
+  return path === "/swarm/update" || path === "/swarm/unlockkey";
+}
+
+/**
+ * Forwards a request to the leader. Without a leader, a manager lists networks from its local
+ * state, so that the engine's own networks in the same list stay visible.
+ */
+async function forwardToLeader(
+  agent: SwarmNode["agent"],
+  { backend, request, token }: { readonly backend: Backend; readonly request: EngineRequest; readonly token: string },
+): Promise<EngineResponse> {
+  try {
+    return await backend.call("Swarm.Request", { request, options: WRITE });
+  } catch (error) {
+    const isList = request.method === "GET" && request.path === "/networks";
+    if (!isList || !("raft" in agent) || !(error instanceof KvorumError) || error.code !== "no-leader") throw error;
+    await agent.access?.checkSwarm(token, "events"); // the same permission as any other swarm read
+    return listNetworks({ view: agent.state.swarm.view(), query: new URLSearchParams(request.query) });
+  }
+}

@@ -1,0 +1,41 @@
+import type { Files } from "../../../lib/platform/index.ts";
+import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
+import { parseJson } from "../../../lib/util/json-parse.ts";
+import type { AgentTokens } from "../../config/index.ts";
+
+/** The file name and fields match Consul's. */
+const FILE = "acl-tokens.json";
+const FIELDS = { default: "default", agent: "agent", agentMaster: "agent_master", replication: "replication" } as const;
+
+/**
+ * Persists tokens that are set at runtime in the data directory, if `acl.enable_token_persistence`
+ * is set.
+ */
+export class TokenFile {
+  readonly #files: Files;
+  /** Empty if persistence is disabled. */
+  readonly #dataDir: string;
+
+  constructor({ files, folder, isOn }: { readonly files: Files; readonly folder: string; readonly isOn: boolean }) {
+    this.#files = files;
+    this.#dataDir = isOn ? folder : "";
+  }
+
+  async load(): Promise<Partial<AgentTokens>> {
+    const content = this.#dataDir === "" ? undefined : await this.#files.read(`${this.#dataDir}/${FILE}`);
+    const json = content === undefined ? {} : parseJson(content.toString("utf8"));
+    if (!isJsonObject(json)) return {};
+    const text = (name: string): string => (typeof json[name] === "string" ? json[name] : "");
+    return Object.fromEntries(
+      Object.entries(FIELDS)
+        .map(([name, field]) => [name, text(field)])
+        .filter(([, token]) => token !== ""),
+    );
+  }
+
+  async save(tokens: AgentTokens): Promise<void> {
+    if (this.#dataDir === "") return;
+    const json = Object.fromEntries(Object.entries(FIELDS).map(([name, field]) => [field, tokens[name as keyof typeof FIELDS]]));
+    await this.#files.replace(`${this.#dataDir}/${FILE}`, Buffer.from(`${writeJson(json)}\n`));
+  }
+}

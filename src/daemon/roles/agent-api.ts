@@ -1,0 +1,159 @@
+import { type AgentService, type LocalAgent, type RemoteExec, toAgentMember, UserEvents } from "../../agent/discovery/index.ts";
+import type { AgentPort } from "../../api/consul/index.ts";
+import { type Gossip, type PoolMember, wanName } from "../../cluster/gossip/index.ts";
+import { type MetricsView, parseAddress } from "../../lib/platform/index.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import type { JsonValue } from "../../lib/util/json.ts";
+import type { AgentMember } from "../../model/index.ts";
+import { debugConfig, type RuntimeConfig } from "../config/index.ts";
+import type { NodeOptions, RunningClient, RunningNode } from "./options.ts";
+import { buildAgentStats } from "./stats.ts";
+import { consulVersion } from "./version.ts";
+
+/** Serf's numeric member status codes. */
+const SERF_STATUS = { alive: 1, leaving: 2, left: 3, failed: 4 } as const;
+
+/**
+ * Creates the service behind the HTTP agent endpoints: self, members and lifecycle. The caller
+ * passes LAN pool events to `receive`.
+ */
+export function createAgentApi(
+  agent: RunningNode | RunningClient,
+  { config, platform, swarm }: NodeOptions,
+  { local, remoteExec }: { readonly local: LocalAgent; readonly remoteExec: RemoteExec | undefined },
+): AgentPort & Pick<UserEvents, "receive"> {
+  const { name: nodeName, backend, pools } = agent;
+  const events = new UserEvents({
+    nodeName,
+    services: () => listFilterableServices(local),
+    backend,
+    random: platform.random,
+    ...(remoteExec === undefined ? {} : { remoteExec: (event) => remoteExec.handleEvent(event) }),
+    logger: platform.log.logger.named("agent"),
+  });
+  return {
+    self: async () => describeSelf(agent, agent.config, platform.machine?.runtime()),
+    members: async ({ wan }) => listMembers(agent, config, wan),
+    suspicions: ({ wan }) => {
+      const now = platform.clock.now();
+      const accused = (wan ? pools?.wan : pools?.lan)?.accusations() ?? [];
+      return accused.map(({ name, sinceMs, accusers }) => ({ name, forMs: now - sinceMs, accusers }));
+    },
+    join: (addresses, { wan }) => requirePool(agent, wan).join(addresses),
+    forceLeave: async (name, options) => {
+      const leftWan = await awaitForceLeave(pools?.wan?.forceLeave(toWanName(name, config.datacenter), options));
+      const leftLan = await awaitForceLeave(requirePool(agent, false).forceLeave(toLanName(name, config.datacenter), options));
+      // As in Consul, a name without a datacenter refers to the LAN pool, even if the WAN pool
+      // still lists it.
+      if (!leftLan && !(leftWan && name.includes("."))) throw new KvorumError("not-found", `No member is named "${name}"`);
+    },
+    events,
+    local,
+    swarm,
+    host: async () => (await platform.machine?.report()) ?? {},
+    profiler: config.http.debug ? platform.profiler : undefined,
+    receive: (event) => events.receive(event),
+    reload: () => agent.reload(),
+    leave: () => agent.leave(),
+    metrics: platform.metricsView ?? NO_METRICS,
+  };
+}
+
+/** Returns the services that event filters match against. */
+function listFilterableServices(local: LocalAgent): readonly AgentService[] {
+  return local.services().map(({ service, tags }) => ({ name: service, tags: tags ?? [] }));
+}
+
+/** Used on platforms without metrics. */
+const NO_METRICS: MetricsView = {
+  report: () => ({ Timestamp: "", Gauges: [], Points: [], Counters: [], Samples: [] }),
+  prometheus: async () => ({ contentType: "text/plain; version=0.0.4; charset=utf-8", text: "" }),
+};
+
+function requirePool({ pools }: RunningNode | RunningClient, wan: boolean): Gossip {
+  const pool = wan ? pools?.wan : pools?.lan;
+  if (pool === undefined) throw new KvorumError("internal", wan && pools !== undefined ? "Must be a server to join WAN cluster" : "Gossip is off");
+  return pool;
+}
+
+function toWanName(name: string, datacenter: string): string {
+  return name.includes(".") ? name : wanName(name, datacenter);
+}
+
+function toLanName(name: string, datacenter: string): string {
+  return name.endsWith(`.${datacenter}`) ? name.slice(0, -datacenter.length - 1) : name;
+}
+
+/** Awaits a force-leave. Resolves to false if there is no pool or no such member. */
+async function awaitForceLeave(leaving: Promise<void> | undefined): Promise<boolean> {
+  if (leaving === undefined) return false;
+  try {
+    await leaving;
+    return true;
+  } catch (error) {
+    if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
+    return false;
+  }
+}
+
+function listMembers(agent: RunningNode | RunningClient, config: RuntimeConfig, wan: boolean): readonly AgentMember[] {
+  const { pools } = agent;
+  if (pools !== undefined) return ((wan ? pools.wan : pools.lan)?.members() ?? []).map(toAgentMember);
+  if (!("raft" in agent)) return [];
+  return agent.members().map((member) => raftServerToMember(member, config));
+}
+
+/** Describes a Raft server as a pool member, for use when gossip is disabled. */
+function raftServerToMember(member: ReturnType<RunningNode["members"]>[number], config: RuntimeConfig): AgentMember {
+  const { host, port } = parseAddress(member.address);
+  return {
+    name: member.name,
+    address: host,
+    port: config.ports.serfLan,
+    tags: { dc: config.datacenter, id: member.id, port: String(port), role: "consul", segment: "", vsn: "2", build: `${consulVersion}:` },
+    status: SERF_STATUS[member.status],
+    protocolMin: 1,
+    protocolMax: 5,
+    protocolCur: 2,
+    delegateMin: 2,
+    delegateMax: 5,
+    delegateCur: 4,
+  };
+}
+
+function describeSelf(agent: RunningNode | RunningClient, config: RuntimeConfig, runtime: Readonly<Record<string, string>> | undefined): JsonValue {
+  const own: PoolMember | undefined = agent.pools?.lan.localMember();
+  const member = own === undefined ? listMembers(agent, config, false).find(({ name }) => name === agent.name) : toAgentMember(own);
+  const coordinate = agent.pools?.lan.coordinate();
+  return {
+    Config: { Datacenter: config.datacenter, NodeName: config.nodeName, NodeID: agent.id, Revision: "", Server: config.server, Version: consulVersion },
+    // Any client may read this and the raw configuration contains secrets, so expose only safe
+    // settings.
+    DebugConfig: debugConfig(config, { nodeId: agent.id, version: consulVersion }),
+    Coord: {
+      Vec: [...(coordinate?.vec ?? [0, 0, 0, 0, 0, 0, 0, 0])],
+      Error: coordinate?.error ?? 1.5,
+      Adjustment: coordinate?.adjustment ?? 0,
+      Height: coordinate?.height ?? 0.00001,
+    },
+    Member: member === undefined ? null : memberJson(member),
+    Stats: buildAgentStats(agent, runtime),
+    Meta: { ...config.nodeMeta, "consul-network-segment": "" },
+  };
+}
+
+function memberJson(member: AgentMember): JsonValue {
+  return {
+    Name: member.name,
+    Addr: member.address,
+    Port: member.port,
+    Tags: { ...member.tags },
+    Status: member.status,
+    ProtocolMin: member.protocolMin,
+    ProtocolMax: member.protocolMax,
+    ProtocolCur: member.protocolCur,
+    DelegateMin: member.delegateMin,
+    DelegateMax: member.delegateMax,
+    DelegateCur: member.delegateCur,
+  };
+}

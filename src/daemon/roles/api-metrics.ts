@@ -1,0 +1,53 @@
+import type { Counter, Metrics } from "../../lib/platform/index.ts";
+import { noting, type Soon } from "../../lib/util/later.ts";
+import type { Backend, MethodName, RequestOf, ResponseOf } from "../../model/index.ts";
+
+/** The methods that Consul counts on the receiving agent, with their metric names. */
+const COUNTED_METHODS: readonly (readonly [method: MethodName, name: string])[] = [
+  ["Catalog.Register", "catalog_register"],
+  ["Catalog.Deregister", "catalog_deregister"],
+  ["Catalog.Datacenters", "catalog_datacenters"],
+  ["Catalog.Nodes", "catalog_nodes"],
+  ["Catalog.Services", "catalog_services"],
+  ["Catalog.ServiceNodes", "catalog_service_nodes"],
+  ["Catalog.NodeServices", "catalog_node_services"],
+];
+
+interface CallMeters {
+  readonly asked: Counter;
+  readonly answered: Counter;
+  readonly failed: Counter;
+}
+
+/**
+ * Wraps a backend to count the catalog requests of this agent's HTTP API, under Consul's metric
+ * names.
+ */
+export class ApiMetricsBackend implements Backend {
+  readonly #inner: Backend;
+  readonly #meters: ReadonlyMap<MethodName, CallMeters>;
+
+  constructor(inner: Backend, metrics: Metrics) {
+    this.#inner = inner;
+    this.#meters = new Map(
+      COUNTED_METHODS.map(([method, name]) => [
+        method,
+        {
+          asked: metrics.counter(`client.api.${name}`, `Requests for ${name} at this agent`),
+          answered: metrics.counter(`client.api.success.${name}`, `Successful requests for ${name}`),
+          failed: metrics.counter(`client.rpc.error.${name}`, `Failed requests for ${name}`),
+        },
+      ]),
+    );
+  }
+
+  call<M extends MethodName>(method: M, request: RequestOf<M>, onCancel?: (cancel: () => void) => void): Soon<ResponseOf<M>> {
+    const counters = this.#meters.get(method);
+    if (counters === undefined) return this.#inner.call(method, request, onCancel);
+    counters.asked.add(1);
+    return noting(() => this.#inner.call(method, request, onCancel), { done: () => counters.answered.add(1), failed: () => counters.failed.add(1) });
+  }
+
+  saveSnapshot: Backend["saveSnapshot"] = (request) => this.#inner.saveSnapshot(request);
+  restoreSnapshot: Backend["restoreSnapshot"] = (request) => this.#inner.restoreSnapshot(request);
+}

@@ -1,0 +1,94 @@
+import { CoordinateReporter, type LocalAgent, ReadCache, RemoteExec } from "../../agent/discovery/index.ts";
+import type { Watches } from "../../agent/watch/index.ts";
+import { type HttpServer, startHttp } from "../../api/consul/index.ts";
+import type { DnsServer, LocalReads } from "../../api/dns/index.ts";
+import type { Scope } from "../../lib/util/scope.ts";
+import type { Backend } from "../../model/index.ts";
+import { openAccess } from "./access/open.ts";
+import { createAgentApi } from "./agent-api.ts";
+import { ApiMetricsBackend } from "./api-metrics.ts";
+import { openDns } from "./dns.ts";
+import { httpConfig } from "./http-config.ts";
+import { loadHttpsOptions } from "./https.ts";
+import { startLocalAgent } from "./local-agent.ts";
+import type { HostAccess, NodeOptions, RunningClient, RunningNode } from "./options.ts";
+import { RemovalNotifier } from "./removal-notifier.ts";
+import { startWatches } from "./watches.ts";
+
+/**
+ * An agent's local components: its services and checks and, if configured, HTTP, DNS and watches.
+ */
+export interface AgentComponents {
+  readonly local: LocalAgent;
+  readonly http: HttpServer | undefined;
+  readonly access: HostAccess | undefined;
+  /** `undefined` without HTTP, because watches query the HTTP API. */
+  readonly watches: Watches | undefined;
+  readonly dns: DnsServer | undefined;
+}
+
+/**
+ * Starts the components common to servers and clients: local services and checks, gossip event
+ * handling and the listeners. Only servers pass `reads`.
+ */
+export async function startAgentComponents(
+  agent: RunningNode | RunningClient,
+  options: NodeOptions,
+  scope: Scope,
+  reads?: LocalReads,
+): Promise<AgentComponents> {
+  const { config, platform } = options;
+  const { pools, tokens } = agent;
+  const backends = await openAccess({ backend: agent.backend, tokens, config, platform });
+  const backend = backends.asked;
+  const local = await startLocalAgent(agent, backends.own, options, scope);
+  const agentApi = createAgentApi(agent, options, { local, remoteExec: config.agent.remoteExec ? scope.use(remoteExec(backends.own, options)) : undefined });
+  if (pools !== undefined) {
+    const { lan } = pools;
+    scope.use(lan.onEvent((event) => agentApi.receive(event)));
+    if (config.gossip.coordinates.enabled)
+      scope.use(
+        new CoordinateReporter({
+          nodeName: config.nodeName,
+          coordinate: () => lan.coordinate(),
+          members: () => lan.members().length,
+          intervalMinMs: config.gossip.coordinates.intervalMinMs,
+          ratePerSecond: config.gossip.coordinates.ratePerSecond,
+          backend: backends.own,
+          platform,
+          logger: platform.log.logger.named("agent"),
+        }),
+      );
+  }
+  const { clock, random, log } = platform;
+  const acl = config.access.enabled ? { defaultToken: () => tokens.forRequests, tokenTtlMs: config.access.tokenTtlMs } : undefined;
+  const readCache = new ReadCache({ backend: agent.backend, acl, clock, random, logger: log.logger.named("agent.cache") });
+  scope.use(readCache);
+  const dns = await openDns({ options, backend, cache: readCache, local: reads && backends.guardReads(reads), scope });
+  scope.use(tokens.onChange(() => dns?.clearCache()));
+  const secure = await loadHttpsOptions(config, platform.files);
+  if (config.http.secureListen.length > 0 && secure === undefined)
+    platform.log.logger.named("agent").warn("HTTPS is off: ports.https is set, but neither cert_file nor key_file");
+  if (config.http.listen.length === 0 && secure === undefined) return { local, access: backends.access, http: undefined, dns, watches: undefined };
+  const cache = config.http.useCache ? readCache : undefined;
+  const httpBackend = new ApiMetricsBackend(new RemovalNotifier(backend, { nodeName: config.nodeName, local }, platform.log.logger), platform.metrics);
+  const http = scope.use(
+    await startHttp({
+      backend: httpBackend,
+      agent: agentApi,
+      access: backends.access,
+      callers: agent.callers,
+      cache,
+      config: httpConfig(config),
+      platform,
+      listenAddresses: config.http.listen,
+      secure,
+    }),
+  );
+  return { local, access: backends.access, http, dns, watches: http.addresses.length === 0 ? undefined : await startWatches(http, options, scope) };
+}
+
+function remoteExec(backend: Backend, { config, platform }: NodeOptions): RemoteExec {
+  const { clock, processes, log } = platform;
+  return new RemoteExec({ nodeName: config.nodeName, backend, clock, processes, logger: log.logger.named("agent") });
+}

@@ -1,0 +1,96 @@
+import type { LocalAgent } from "../../agent/discovery/index.ts";
+import type { PoolEvent } from "../../cluster/gossip/index.ts";
+import type { Logger } from "../../lib/platform/index.ts";
+import { messageOf } from "../../lib/util/errors.ts";
+import { isJsonObject, writeJson } from "../../lib/util/json.ts";
+import { parseJson } from "../../lib/util/json-parse.ts";
+import type { Soon } from "../../lib/util/later.ts";
+import type { Backend, RequestOf } from "../../model/index.ts";
+
+/**
+ * The gossip event that notifies an agent that one of its services or checks was removed from the
+ * catalog. Other agents ignore it.
+ */
+const REMOVED_EVENT = "kvorum:removed";
+
+/**
+ * Notifies the owning agent of catalog removals so that they take effect quickly. This is only an
+ * optimization: the catalog records each removal, and the owner learns of it on its next write (see
+ * `AntiEntropy`). The event makes the owner check immediately, so a false or late event is
+ * harmless.
+ */
+export class RemovalNotifier implements Backend {
+  readonly #inner: Backend;
+  readonly #own: { readonly nodeName: string; readonly local: LocalAgent };
+  readonly #logger: Logger;
+
+  constructor(inner: Backend, own: { readonly nodeName: string; readonly local: LocalAgent }, logger: Logger) {
+    this.#inner = inner;
+    this.#own = own;
+    this.#logger = logger;
+  }
+
+  /** Handles a removal event. Ignores events for other nodes. */
+  static receive(event: Pick<PoolEvent, "name" | "payload">, nodeName: string, local: LocalAgent): void {
+    if (event.name !== REMOVED_EVENT) return;
+    const removal = decode(event.payload);
+    if (removal?.node.toLowerCase() === nodeName.toLowerCase()) local.verifyRemoval(removal);
+  }
+
+  call: Backend["call"] = (method, request, onCancel) => {
+    const response = this.#inner.call(method, request, onCancel);
+    // TypeScript does not narrow the request along with the method.
+    if (method === "Catalog.Deregister") return this.#notifyAfter(response, [request as RequestOf<"Catalog.Deregister">]);
+    return method === "Txn.Apply" ? this.#notifyAfter(response, getTxnRemovals(request as RequestOf<"Txn.Apply">)) : response;
+  };
+
+  saveSnapshot: Backend["saveSnapshot"] = (request) => this.#inner.saveSnapshot(request);
+  restoreSnapshot: Backend["restoreSnapshot"] = (request) => this.#inner.restoreSnapshot(request);
+
+  async #notifyAfter<T>(response: Soon<T>, removals: readonly RequestOf<"Catalog.Deregister">[]): Promise<T> {
+    const value = await response;
+    for (const removal of removals) await this.#notifyOwner(removal);
+    return value;
+  }
+
+  async #notifyOwner({ node, serviceId, checkId, options }: RequestOf<"Catalog.Deregister">): Promise<void> {
+    if (serviceId === "" && checkId === "") return;
+    const { nodeName, local } = this.#own;
+    if (node.toLowerCase() === nodeName.toLowerCase() && options.datacenter === "") {
+      local.verifyRemoval({ serviceId, checkId });
+      return;
+    }
+    try {
+      const payload = Buffer.from(writeJson({ Node: node, ServiceID: serviceId, CheckID: serviceId === "" ? checkId : "" }));
+      await this.#inner.call("Event.Fire", { name: REMOVED_EVENT, payload, options });
+    } catch (error) {
+      // The removal still holds, and the owner learns of it at its next full sync.
+      this.#logger.warn("Failed to announce a catalog removal", { node, service: serviceId, check: checkId, error: messageOf(error) });
+    }
+  }
+}
+
+/**
+ * Returns the removals in a transaction. If it was rolled back, the owner only makes an unnecessary
+ * check.
+ */
+function getTxnRemovals({ ops, options }: RequestOf<"Txn.Apply">): readonly RequestOf<"Catalog.Deregister">[] {
+  return ops.flatMap((op) => {
+    if ((op.kind !== "service" && op.kind !== "check") || (op.verb !== "delete" && op.verb !== "delete-cas")) return [];
+    return op.kind === "service"
+      ? [{ node: op.service.node, serviceId: op.service.id, checkId: "", options }]
+      : [{ node: op.check.node, serviceId: "", checkId: op.check.checkId, options }];
+  });
+}
+
+/** Decodes a removal event defensively, since any member can send any payload. */
+function decode(payload: Uint8Array): { readonly node: string; readonly serviceId: string; readonly checkId: string } | undefined {
+  try {
+    const value = parseJson(Buffer.from(payload).toString("utf8"));
+    if (!isJsonObject(value)) return undefined;
+    const { Node: node, ServiceID: serviceId, CheckID: checkId } = value;
+    return typeof node === "string" && typeof serviceId === "string" && typeof checkId === "string" ? { node, serviceId, checkId } : undefined;
+  } catch {
+    return undefined; // not a valid removal event
+  }
+}

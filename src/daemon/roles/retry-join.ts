@@ -1,0 +1,73 @@
+import type { Gossip, JoinResult } from "../../cluster/gossip/index.ts";
+import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { FIRST_JOIN_PAUSE_MS, REJOIN_WHEN_ALONE_MS } from "./limits.ts";
+
+export interface JoinPlan {
+  readonly pool: Gossip;
+  /** `LAN` or `WAN`, for log messages. */
+  readonly label: string;
+  /** Addresses that are tried once. Failure aborts startup. */
+  readonly now: readonly string[];
+  /** Addresses that are retried in the background. */
+  readonly retry: readonly string[];
+  readonly intervalMs: number;
+  /** Maximum number of attempts, or 0 for no limit. */
+  readonly maxAttempts: number;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** Joins the `start_join` addresses. Rejects with `unavailable` if none responds. */
+export async function joinNow({ pool, now, label, logger }: JoinPlan): Promise<void> {
+  if (now.length === 0) return;
+  const { joined, errors } = await pool.join(now);
+  if (joined === 0) throw new KvorumError("unavailable", `Cannot join ${label} pool: ${formatJoinErrors(errors)}`);
+  logger.info("Join completed", { pool: label, members: joined });
+}
+
+/**
+ * Retries the `retry_join` addresses until another member is found, and again whenever this agent
+ * is alone in the pool. Rejects with `unavailable` after `retry_max` failed attempts.
+ */
+export async function retryJoinLoop(plan: JoinPlan, signal: AbortSignal): Promise<void> {
+  const { pool, retry, intervalMs, maxAttempts: most, label, logger } = plan;
+  if (retry.length === 0) return;
+  let hasJoined = false;
+  for (let attempt = 1; !signal.aborted && !pool.stopped; attempt++) {
+    if (isAlone(pool)) {
+      const { joined, errors } = await pool.join(retry);
+      if (signal.aborted) return;
+      if (!isAlone(pool)) {
+        logger.info("Join completed", { pool: label, members: joined });
+        hasJoined = true;
+      } else if (!hasJoined && joined === 0 && most > 0 && attempt >= most) {
+        throw new KvorumError("unavailable", `Cannot join ${label} pool: ${most} attempts failed, the last with ${formatJoinErrors(errors)}`);
+      } else if (joined === 0) logger.warn("Join failed, will retry", { pool: label, afterMs: intervalMs, error: formatJoinErrors(errors) });
+    } else hasJoined = true;
+    if (attempt === 1 && !hasJoined) await retryDuringFirstInterval(plan, signal);
+    else await pause(plan.clock, hasJoined ? Math.max(REJOIN_WHEN_ALONE_MS, intervalMs) : intervalMs, signal);
+  }
+}
+
+/**
+ * Retries with a short backoff during the first interval, because servers that start together may
+ * each try before the others are up. These retries count as part of the first attempt.
+ */
+async function retryDuringFirstInterval({ pool, retry, intervalMs, clock }: JoinPlan, signal: AbortSignal): Promise<void> {
+  let left = intervalMs;
+  for (let pauseMs = FIRST_JOIN_PAUSE_MS; left > 0 && !signal.aborted && !pool.stopped; pauseMs *= 2) {
+    await pause(clock, Math.min(pauseMs, left), signal);
+    left -= pauseMs;
+    if (!isAlone(pool)) return;
+    if (left > 0 && !signal.aborted) await pool.join(retry);
+  }
+}
+
+function isAlone(pool: Gossip): boolean {
+  return !pool.members().some(({ name, status }) => name !== pool.name && status === "alive");
+}
+
+function formatJoinErrors(errors: JoinResult["errors"]): string {
+  return errors.map(({ address, message }) => `${address}: ${message}`).join("; ");
+}

@@ -1,0 +1,134 @@
+import type { Logger, Signals } from "../../lib/platform/index.ts";
+import { passBugs } from "../../lib/util/assert.ts";
+import { messageOf } from "../../lib/util/errors.ts";
+import type { Scope } from "../../lib/util/scope.ts";
+import type { RuntimeConfig } from "../config/index.ts";
+import type { NodeOptions, StopReason } from "./options.ts";
+
+/** Shuts down a node exactly once, on a signal or on request, and records the reason. */
+export class ShutdownController {
+  readonly stopped: Promise<StopReason>;
+  readonly #scope: Scope;
+  #resolve: (reason: StopReason) => void = () => undefined;
+  #closing: Promise<void> | undefined;
+  #hooks: SignalHooks | undefined;
+  #startupAbort: StartupAbortedError | undefined;
+  #signalled = false;
+  readonly #logger: Logger;
+
+  constructor(scope: Scope, logger: Logger) {
+    this.#scope = scope;
+    this.#logger = logger;
+    this.stopped = new Promise((resolve) => {
+      this.#resolve = resolve;
+    });
+  }
+
+  stop(reason: StopReason): Promise<void> {
+    this.#closing ??= this.#scope[Symbol.asyncDispose]().finally(() => this.#resolve(reason));
+    return this.#closing;
+  }
+
+  /** Starts the shutdown without waiting for it. Await `stopped` for completion. */
+  begin(reason: StopReason): void {
+    this.stop(reason).catch((error: unknown) => {
+      passBugs(error);
+      this.#logger.error("Failed to shut down cleanly", { error: messageOf(error) });
+    });
+  }
+
+  /**
+   * Installs the signal handlers. SIGINT and SIGTERM stop the agent, leaving the cluster first if
+   * configured; a second signal stops it without leaving. SIGHUP reloads the configuration.
+   *
+   * During startup, SIGINT and SIGTERM abort the start (`checkpoint` throws) and SIGHUP logs an
+   * error. After the last handled signal, the default signal behavior applies.
+   */
+  listen(signals: Signals | undefined, config: LeaveSettings): void {
+    if (signals === undefined) return;
+    const watch = signals.onSignal((signal) => {
+      if (signal === "SIGHUP") this.#handleReloadSignal();
+      else if (this.#handleStopSignal(signal, config) === "last") watch[Symbol.dispose]();
+    });
+    void this.stopped.finally(() => watch[Symbol.dispose]());
+  }
+
+  /** Marks startup as complete, which enables graceful leave and reload on signals. */
+  markStarted(agent: SignalHooks): void {
+    this.#hooks = agent;
+  }
+
+  /**
+   * Throws `StartupAbortedError` if a signal has aborted startup. Call this after every startup
+   * step.
+   */
+  checkpoint(): void {
+    if (this.#startupAbort !== undefined) throw this.#startupAbort;
+  }
+
+  /** Cleans up after a failed start and returns the error to report. */
+  async failed(error: unknown): Promise<unknown> {
+    await this.stop("asked");
+    return this.#startupAbort ?? error;
+  }
+
+  #handleReloadSignal(): void {
+    if (this.#hooks === undefined) {
+      this.#logger.error("Caught a signal", { signal: "SIGHUP", error: "cannot reload before the agent has started" });
+      return;
+    }
+    this.#hooks.reload().catch((error: unknown) => {
+      passBugs(error);
+      this.#logger.error("Cannot reload the configuration", { error: messageOf(error) });
+    });
+  }
+
+  #handleStopSignal(signal: "SIGINT" | "SIGTERM", config: LeaveSettings): "last" | "more" {
+    const reason = signal === "SIGINT" ? "interrupt" : "terminate";
+    if (this.#hooks === undefined) {
+      this.#logger.info("Stopped by a signal during the start", { signal });
+      this.#startupAbort = new StartupAbortedError(reason);
+      this.begin(reason);
+      return "last";
+    }
+    if (this.#signalled) {
+      this.#logger.info("Stopping at once on a second signal", { signal });
+      this.begin("hurried");
+      return "last";
+    }
+    this.#signalled = true;
+    const leaves = signal === "SIGINT" ? !config.skipLeaveOnInterrupt : config.leaveOnTerminate;
+    this.#logger.info("Stopping on a signal", { signal, leaves });
+    const { depart, beforeStop } = this.#hooks;
+    const departIfConfigured = async (): Promise<void> => (leaves && this.#closing === undefined ? depart() : undefined);
+    const left = beforeStop === undefined ? departIfConfigured() : beforeStop("signal").then(departIfConfigured);
+    left
+      .catch((error: unknown) => {
+        passBugs(error);
+        this.#logger.warn("Failed to leave the cluster", { error: messageOf(error) });
+      })
+      .finally(() => this.begin(reason))
+      .catch(messageOf);
+    return "more";
+  }
+}
+
+/** Thrown when a signal arrives during agent startup. */
+export class StartupAbortedError extends Error {
+  override readonly name = "StartupAbortedError";
+  readonly reason: StopReason;
+
+  constructor(reason: StopReason) {
+    super("startup was aborted by a signal");
+    this.reason = reason;
+  }
+}
+
+type LeaveSettings = Pick<RuntimeConfig, "leaveOnTerminate" | "skipLeaveOnInterrupt">;
+
+interface SignalHooks {
+  /** Leaves the cluster. */
+  readonly depart: () => Promise<void>;
+  readonly reload: () => Promise<void>;
+  readonly beforeStop?: NodeOptions["beforeStop"];
+}

@@ -1,0 +1,89 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { AssignmentWatcher } from "../../../../src/daemon/lifecycle/assignment-watcher.ts";
+import { realClock } from "../../../../src/lib/platform/index.ts";
+import { Later } from "../../../../src/lib/util/later.ts";
+import type { AssignedNode, Assignments, Backend, Read, ReadOptions, TaskRow } from "../../../../src/model/index.ts";
+
+interface RecordedCall {
+  readonly options: ReadOptions;
+  readonly changesOnly: boolean;
+  readonly answer: Later<Read<Assignments>>;
+}
+
+const NODE: AssignedNode = { id: "n1", role: "worker", observedRole: "worker", availability: "active" };
+const EMPTY_ASSIGNMENTS = { node: NODE, tasks: [], secrets: [], configs: [], networks: [] } as const;
+const createTask = (id: string, modifyIndex: number): TaskRow => ({ id, modifyIndex }) as unknown as TaskRow;
+const response = (index: number, value: Partial<Assignments>): Read<Assignments> => ({
+  value: { ...EMPTY_ASSIGNMENTS, ...value },
+  meta: { index, lastContactMs: 0, knownLeader: true },
+});
+
+/** Creates a watcher whose queries the test resolves manually. */
+function createFixture() {
+  const asked: RecordedCall[] = [];
+  const backend = {
+    call: (_method: string, request: { readonly options: ReadOptions; readonly changesOnly: boolean }, onCancel: (cancel: () => void) => void) => {
+      const answer = new Later<Read<Assignments>>();
+      asked.push({ ...request, answer });
+      onCancel(() => answer.fail(new Error("cancelled")));
+      return answer.promise();
+    },
+  } as unknown as Backend;
+  const end = new AbortController();
+  return { asked, end, work: new AssignmentWatcher({ backend, clock: realClock, nodeId: "n1", signal: end.signal }) };
+}
+const ids = ({ value }: Read<Assignments>): readonly string[] => value.tasks.map(({ id }) => id);
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+describe("AssignmentWatcher", () => {
+  it("shares one query between readers, using the leader first and stale reads afterwards", async () => {
+    const { asked, end, work } = createFixture();
+    const first = Promise.all([work.read(0, end.signal), work.read(0, end.signal)]);
+    asked[0]?.answer.settle(response(5, { tasks: [createTask("a", 4)] }));
+    assert.deepEqual((await first).map(ids), [["a"], ["a"]]);
+
+    const second = Promise.all([work.read(5, end.signal), work.read(5, end.signal)]);
+    asked[1]?.answer.settle(response(7, { tasks: [createTask("b", 7)], unchanged: [["a", 4]] }));
+    assert.deepEqual((await second).map(ids), [
+      ["a", "b"],
+      ["a", "b"],
+    ]);
+    assert.deepEqual(
+      asked.map(({ changesOnly, options }) => [changesOnly, options.minIndex, options.consistency]),
+      [
+        [false, 0, "default"],
+        [true, 5, "stale"],
+      ],
+    );
+  });
+
+  it("refetches from the leader if a server lags, and returns unchanged assignments after a wait", async () => {
+    const { asked, end, work } = createFixture();
+    const first = work.read(0, end.signal);
+    asked[0]?.answer.settle(response(5, { tasks: [createTask("a", 4)] }));
+    await first;
+
+    const second = work.read(5, end.signal);
+    asked[1]?.answer.settle(response(3, { unchanged: "all" }));
+    await turn();
+    assert.deepEqual([asked[2]?.changesOnly, asked[2]?.options.consistency], [false, "default"]);
+    asked[2]?.answer.settle(response(5, { tasks: [createTask("a", 4)] }));
+    assert.deepEqual(ids(await second), ["a"]);
+
+    const third = work.read(5, end.signal);
+    asked[3]?.answer.settle(response(5, { unchanged: "all" }));
+    assert.deepEqual(ids(await third), ["a"]);
+  });
+
+  it("lets one reader abort without affecting others, and cancels the query when the session ends", async () => {
+    const { asked, end, work } = createFixture();
+    const one = new AbortController();
+    const [gone, stays] = [work.read(0, one.signal), work.read(0, end.signal)];
+    one.abort();
+    await assert.rejects(gone, { code: "unavailable" });
+    assert.equal(asked.length, 1);
+    end.abort();
+    await assert.rejects(stays);
+  });
+});

@@ -1,0 +1,74 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { ApiMetricsBackend } from "../../../../src/daemon/roles/api-metrics.ts";
+import { RealMetrics } from "../../../../src/lib/platform/metrics.ts";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import { Later } from "../../../../src/lib/util/later.ts";
+import type { Backend, ResponseOf } from "../../../../src/model/index.ts";
+import { HandClock } from "../../../support/hand-clock.ts";
+import { createFakeBackend, READ } from "../../cluster/rpc/helpers.ts";
+
+describe("ApiMetricsBackend", () => {
+  it("counts catalog requests and their outcomes under Consul's metric names", async () => {
+    const metrics = new RealMetrics({ clock: new HandClock(), prefix: "consul", hostName: undefined });
+    const inner = createFakeBackend({
+      "Catalog.Datacenters": () => Promise.resolve(["dc1"]),
+      "Catalog.Services": () => Promise.reject(new KvorumError("no-leader", "No cluster leader")),
+    });
+    const calls = new ApiMetricsBackend(inner, metrics);
+
+    assert.deepEqual(await calls.call("Catalog.Datacenters", {}), ["dc1"]);
+    await assert.rejects(async () => calls.call("Catalog.Services", { nodeMeta: {}, options: READ }), { code: "no-leader" });
+    await assert.rejects(async () => calls.call("Session.List", { options: READ }), { code: "not-found" });
+
+    const counted = metrics.report().Counters.flatMap(({ Name, Sum }) => (Sum > 0 ? [[Name, Sum]] : []));
+    assert.deepEqual(counted, [
+      ["consul.client.api.catalog_datacenters", 1],
+      ["consul.client.api.catalog_services", 1],
+      ["consul.client.api.success.catalog_datacenters", 1],
+      ["consul.client.rpc.error.catalog_services", 1],
+    ]);
+  });
+
+  it("passes synchronous and deferred results through and counts only catalog reads", () => {
+    const metrics = new RealMetrics({ clock: new HandClock(), prefix: "consul", hostName: undefined });
+    const now: ResponseOf<"Catalog.Services"> = { value: {}, meta: { index: 7, lastContactMs: 0, knownLeader: true } };
+    const soon = new Later<typeof now>();
+    const never = new Later<typeof now>();
+    const outcomes: Record<string, () => unknown> = {
+      now: () => now,
+      soon: () => soon,
+      never: () => never,
+      thrown: () => {
+        throw new KvorumError("internal", "No");
+      },
+    };
+    const call = ((_method: string, { options }: { options: { filter: string } }) => outcomes[options.filter]?.()) as Backend["call"];
+    const calls = new ApiMetricsBackend({ ...createFakeBackend({}), call }, metrics);
+    const ask = (filter: string) => calls.call("Catalog.Services", { nodeMeta: {}, options: { ...READ, filter } });
+    const results: unknown[] = [];
+    const collect = (answer: ReturnType<typeof ask>): void => {
+      assert.ok(answer instanceof Later);
+      answer.on(
+        (value) => results.push(value),
+        (error) => results.push(error),
+      );
+    };
+
+    assert.equal(ask("now"), now);
+    assert.throws(() => ask("thrown"), { code: "internal" });
+    collect(ask("soon"));
+    collect(ask("never"));
+    soon.settle(now);
+    never.fail("gone");
+    assert.deepEqual(results, [now, "gone"]);
+    assert.equal(calls.call("KV.Keys", { prefix: "" as never, separator: "" as never, options: { ...READ, filter: "now" } }), now);
+
+    const counted = metrics.report().Counters.flatMap(({ Name, Sum }) => (Sum > 0 ? [[Name, Sum]] : []));
+    assert.deepEqual(counted, [
+      ["consul.client.api.catalog_services", 4],
+      ["consul.client.api.success.catalog_services", 2],
+      ["consul.client.rpc.error.catalog_services", 2],
+    ]);
+  });
+});

@@ -1,0 +1,78 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { LocalAgent } from "../../../../src/agent/discovery/index.ts";
+import { RemovalNotifier } from "../../../../src/daemon/roles/removal-notifier.ts";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import type { RequestOf } from "../../../../src/model/index.ts";
+import { ScriptedBackend, TestLog } from "../../api/consul/scripted-backend.ts";
+import { check, service } from "../../server/state/harness.ts";
+
+const OPTIONS = { datacenter: "", token: "" };
+
+function createFixture(script: ConstructorParameters<typeof ScriptedBackend>[0] = {}) {
+  const inner = new ScriptedBackend(script);
+  const removed: unknown[] = [];
+  // the only agent method that is called
+  const local = { verifyRemoval: (what: unknown) => removed.push(what) } as unknown as LocalAgent;
+  const backend = new RemovalNotifier(inner, { nodeName: "n1", local }, new TestLog().logger);
+  const fired = (): readonly RequestOf<"Event.Fire">[] =>
+    inner.asked.filter(({ method }) => method === "Event.Fire").map(({ request }) => request as RequestOf<"Event.Fire">);
+  return { backend, local, removed, fired };
+}
+
+describe("RemovalNotifier", () => {
+  it("notifies the local agent directly of a removal from its own node", async () => {
+    const { backend, removed, fired } = createFixture();
+    await backend.call("Catalog.Deregister", { node: "N1", serviceId: "web", checkId: "", options: OPTIONS });
+    assert.deepEqual(removed, [{ serviceId: "web", checkId: "" }]);
+    assert.deepEqual(fired(), []);
+  });
+
+  it("notifies only the owning agent of a removal from another node", async () => {
+    const { backend, fired } = createFixture();
+    await backend.call("Catalog.Deregister", { node: "n2", serviceId: "", checkId: "disk", options: OPTIONS });
+    const [event] = fired();
+    assert(event !== undefined);
+    const remote = createFixture();
+    RemovalNotifier.receive(event, "n2", remote.local);
+    RemovalNotifier.receive(event, "n3", remote.local);
+    assert.deepEqual(remote.removed, [{ node: "n2", serviceId: "", checkId: "disk" }]);
+  });
+
+  it("notifies the owner of removals in a transaction", async () => {
+    const { backend, removed } = createFixture();
+    const ops = [
+      { kind: "service", verb: "delete", service: service("web"), index: 0 },
+      { kind: "check", verb: "delete-cas", check: check("disk"), index: 4 },
+      { kind: "check", verb: "set", check: check("fan"), index: 0 },
+    ] as const;
+    await backend.call("Txn.Apply", { ops, options: OPTIONS });
+    assert.deepEqual(removed, [
+      { serviceId: "web", checkId: "" },
+      { serviceId: "", checkId: "disk" },
+    ]);
+  });
+
+  it("sends no notification when a whole node is removed", async () => {
+    const { backend, removed, fired } = createFixture();
+    await backend.call("Catalog.Deregister", { node: "n2", serviceId: "", checkId: "", options: OPTIONS });
+    assert.deepEqual([...removed, ...fired()], []);
+  });
+
+  it("succeeds even if the notification fails", async () => {
+    const { backend } = createFixture({
+      "Event.Fire": () => {
+        throw new KvorumError("internal", "the pool is gone");
+      },
+    });
+    await backend.call("Catalog.Deregister", { node: "n2", serviceId: "web", checkId: "", options: OPTIONS });
+  });
+
+  it("ignores malformed and unrelated events", () => {
+    const { local, removed } = createFixture();
+    for (const payload of ["", "{", "[]", '{"Node":1}', '{"Node":"n1","ServiceID":"web"}'])
+      RemovalNotifier.receive({ name: "kvorum:removed", payload: Buffer.from(payload) }, "n1", local);
+    RemovalNotifier.receive({ name: "other", payload: Buffer.from('{"Node":"n1","ServiceID":"web","CheckID":""}') }, "n1", local);
+    assert.deepEqual(removed, []);
+  });
+});
